@@ -29,9 +29,8 @@ advice:
     The app starts in region b, and serves the pages that it served before. Replication is asynchronous, so the last
     writes can be lost within the `rpo`. The failback loses no acknowledged write.
   if-it-fails: >-
-    A broken page usually needs a file, a generated key or a store that stayed in region a. The result names it, and
-    prints the `second-region` setting that rehearses its replication. Production needs its own replication of the
-    same state.
+    The result names each store, volume and service that stayed in region a, and prints one block that copies,
+    replicates or accepts them. Production needs its own replication of the same state.
   variations: >-
     State your own time to decide with `--set decision=60s`, and raise the limit to match with `--set
     objectives.rto=3m`. `firedrill compare patterns` compares the four patterns of a standby region.

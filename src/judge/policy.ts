@@ -266,16 +266,6 @@ export const policy = {
    * less, so such a measurement could have missed a loss.
    */
   coarseRpoMs: 1000,
-  /**
-   * A crawl that is cut short before this many pages is inconclusive: it has seen little more than the app's navigation
-   * pages, which need no stored files.
-   */
-  minCollectedPages: 40,
-  /**
-   * A folder counts as a cache only if the old and the new container have this many files with the same names in it. A
-   * folder with fewer may hold a database or a configuration.
-   */
-  minRebuiltFiles: 10,
 
   // Roles
 

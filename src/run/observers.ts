@@ -2,9 +2,10 @@
 import type { Observer } from '#plugins/observer.ts'
 import { stackOf } from '#plugins/registry.ts'
 import type { Topology } from '#schema/topology/topology.ts'
+import { dataSizeObserver } from '#observe/data-size.ts'
 import { serviceObserver } from '#observe/services/service-monitor.ts'
 
-const coreObservers: readonly Observer[] = [serviceObserver]
+const coreObservers: readonly Observer[] = [serviceObserver, dataSizeObserver]
 
 /** @param shared an observer that outlives the drill */
 export function listObservers(topology: Topology, shared?: Observer): readonly Observer[] {

@@ -9,6 +9,13 @@ import type { UnsupportedFault } from './docker/fault-support.ts'
 import type { WanClient } from './wan-client.ts'
 import type { Gateway } from './gateway.ts'
 
+export interface ContainerMount {
+  readonly path: string
+  /** The name of the volume in Docker. Empty for a bind mount. */
+  readonly volume: string
+  readonly isWritable: boolean
+}
+
 /** The Docker that a world runs on, for reports. */
 export type EngineFacts = NonNullable<Environment['docker']>
 
@@ -150,10 +157,10 @@ export interface Containers {
   /** The TCP ports of the image's EXPOSE, and the health check of the compose file or else of the image. */
   declarationsOf(target: Target): Promise<Readonly<{ ports: readonly number[]; healthCheck: string }>>
   /**
-   * The mount points of the container's writable volumes and bind mounts, and its creation time on its host's clock.
+   * The container's volumes and bind mounts, and its creation time on its host's clock.
    * For a container restored from a snapshot, that is the creation time of the original.
    */
-  storageOf(target: Target): Promise<Readonly<{ mounts: readonly string[]; createdMs: number }>>
+  storageOf(target: Target): Promise<Readonly<{ mounts: readonly ContainerMount[]; createdMs: number }>>
   /**
    * Runs the container's health check now. If it passes, `containers` reports the container as healthy without waiting
    * for Docker's own first check.

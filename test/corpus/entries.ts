@@ -103,6 +103,12 @@ function secondRegion(name: string, runbook: string, settings: readonly string[]
   return { name: `second-region-${name}`, command: ['run', runbook, ...topology, '--rate', '10', ...options], truth }
 }
 
+function documents(name: string, settings: readonly string[], truth: Truth): Entry {
+  const command = ['run', 'region-loss', '--topology', 'examples/apps/documents/topology.yaml', '--rate', '10']
+  const options = settings.flatMap((setting) => ['--set', `topology.${setting}`])
+  return { name: `volumes-${name}`, command: [...command, ...options], truth }
+}
+
 function standby(name: string, defect: string, truth: Truth): Entry {
   const command = ['run', 'region-loss', '--topology', 'test/fixtures/standby/topology.yaml', '--rate', '10']
   return { name: `standby-${name}`, command, environment: { DEFECT: defect }, truth }
@@ -334,9 +340,22 @@ export const entries: readonly Entry[] = [
   }),
   secondRegion('files-left-behind', 'region-loss', ['copy=[]'], {
     verdict: 'fail',
-    caughtBy: /^pages-survive /,
+    caughtBy: /^parts-survive app:\/tmp\/attachments was lost/,
     why: 'Nothing copies the files, so region b cannot show a note that was written in region a.',
   }),
+  documents('left-behind', [], {
+    verdict: 'fail',
+    caughtBy: /^parts-survive app:\/data, /,
+    why: 'Nothing copies the volumes. Region b lacks the archive and generates another key, but no page needs them.',
+  }),
+  documents(
+    'copied',
+    ['second-region.copy=[app:/data, app:/keys, app:/exports]', 'accept.parts=[app:/data/index, app:/var/log/app]'],
+    {
+      verdict: 'pass',
+      why: 'Every volume is copied, except for the logs and the index, which the app rebuilds.',
+    },
+  ),
   secondRegion('fenced', 'region-partition', ['pattern=active-passive'], {
     verdict: 'pass',
     why: 'The old primary is stopped before the standby is promoted.',

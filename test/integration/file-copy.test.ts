@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { eventually, Rig } from '#test/rigs/rig.ts'
 
-void test('a failover stops a copy that does not exit on SIGTERM', async () => {
+void test('a copy leaves out the skipped paths, and a failover stops it although it does not exit on SIGTERM', async () => {
   await using rig = await Rig.open('copy')
   const network = await rig.network()
   const [first, second] = [`${network.net}.1`, `${network.net}.2`]
@@ -11,11 +11,13 @@ void test('a failover stops a copy that does not exit on SIGTERM', async () => {
     rig
       .container('copy')
       .withAddress(network, address)
-      .withEnvironment({ PEER: peer, PATHS: '/srv', INTERVAL: '0.1', OPTIONS: '' })
+      .withEnvironment({ PEER: peer, PATHS: '/srv', SKIPPED: '/srv/index\n/srv/a[1].db', INTERVAL: '0.1', OPTIONS: '' })
       .run()
   const [primary, standby] = [await start(first, second), await start(second, first)]
   const succeeds = async (script: string) => (await standby.exec(['bash', '-c', script])).exitCode === 0
+  await primary.exec(['bash', '-c', 'cd /srv; mkdir index; touch index/LOCK index.html "a[1].db"{,-wal} a1.db'])
   await eventually('the first copy', () => succeeds('firedrill-copy follow'))
+  assert.equal((await standby.exec(['ls', '/srv'])).stdout, 'a1.db\nindex.html\n')
 
   // If a partition begins just as a copy ends, rsync handles SIGTERM by waiting for its peer. That moment is too short
   // to hit, but a stopped process does not exit either.

@@ -82,6 +82,12 @@ export class RealApp {
     this.write('firedrill.yaml', String(document))
   }
 
+  /** Appends the block that a drill has printed to firedrill.yaml. */
+  paste(output: string): void {
+    const [block = assert.fail(output)] = /^(second-region|accept):\n.*?\n\n/ms.exec(output) ?? []
+    this.write('firedrill.yaml', `${this.read('firedrill.yaml')}\n${block}`)
+  }
+
   /** Returns the output. */
   async firedrill(expectedExitCodes: number | number[], command: string, ...options: string[]): Promise<string> {
     if (!['init', 'second-region'].includes(command))
@@ -133,9 +139,13 @@ export class RealApp {
     return output
   }
 
+  latestJournal(): Journal {
+    return journal.parse(JSON.parse(this.read('drills/latest/journal.json')))
+  }
+
   /** The journals of the cases that the latest drill ran. */
   latestCases(): readonly Journal[] {
-    const { cases = [] } = journal.parse(JSON.parse(this.read('drills/latest/journal.json')))
+    const { cases = [] } = this.latestJournal()
     return cases.flatMap((caseResult) => caseResult.journal ?? [])
   }
 

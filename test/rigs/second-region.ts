@@ -1,7 +1,7 @@
 // Drills the example `attachments` with a generated second region, and asks its servers what they have.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
-import { type Journal, journal } from '#schema/journal/journal.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import { regionA } from '#schema/topology/second-region.ts'
 import { RealApp } from './real-app.ts'
@@ -16,7 +16,7 @@ export class AttachmentsApp extends RealApp {
   async drill(exitCode: number, runbook: string, ...settings: string[]): Promise<Journal> {
     const options = settings.flatMap((setting) => ['--set', `topology.second-region.${setting}`])
     await this.firedrill(exitCode, 'run', runbook, '--rate', '10', ...options)
-    return journal.parse(JSON.parse(this.read('drills/latest/journal.json')))
+    return this.latestJournal()
   }
 
   /** Asserts that region a lacks exactly the writes that the drill has counted, and none from after the first incident. */

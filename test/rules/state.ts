@@ -7,16 +7,27 @@ import { good, withEvidence, withObjectives, withStep, withTopology } from './re
 import { withChange } from './responses.ts'
 
 const app = { service: 'app', holder: 'app', successor: 'app-b' }
-export const lost = { total: 3, missing: 3, different: 0, arrived: 0, oldestLostMs: 60_000 }
-export const arrived = { total: 3, missing: 0, different: 0, arrived: 3 }
-export const uploads: StateItem = { ...app, kind: 'files', path: '/data/uploads', isInVolume: true, files: lost }
-export const keys: StateItem = { ...app, kind: 'keys', path: '/etc/app.key', isInVolume: false, files: lost }
+export const empty = {
+  total: 0,
+  isPartial: false,
+  missing: 0,
+  different: 0,
+  overdue: 0,
+  arrived: 0,
+  preexisting: 0,
+  oldestLostMs: 0,
+}
+export const lost = { ...empty, total: 3, missing: 3, overdue: 3, oldestLostMs: 60_000 }
+export const arrived = { ...empty, total: 3, arrived: 3 }
+export const uploads: StateItem = { ...app, kind: 'files', path: '/data/uploads', place: 'volume', files: lost }
+export const keys: StateItem = { ...app, kind: 'files', path: '/etc/app.key', place: 'container', files: lost }
 export const store = (service: string, product = 'redis'): StateItem => ({
   kind: 'store',
   service,
   holder: service,
   successor: `${service}-b`,
   product,
+  isReplicable: product === 'redis',
 })
 export const database: StateItem = { ...store('db', 'postgres'), isDatabase: true }
 
@@ -44,16 +55,15 @@ export function generated(record: DrillRecord, plan: Partial<SecondRegion> = {})
 }
 
 export const copyingUploads = { copies: [{ service: 'app', path: '/data/uploads' }] }
-const mail: StateItem = { kind: 'service', service: 'mail', holder: 'mail', successor: null }
-const toMail = {
-  caller: 'app',
-  endsMs: [1000],
-  flows: [{ callee: 'mail', protocol: 'tcp', port: 25, connections: [1], messages: [4], replies: [4] }],
-} as const
-const carts: StateItem = { ...store('db'), kind: 'tables', path: 'carts', product: undefined }
+export const mail: StateItem = { kind: 'service', service: 'mail', holder: 'mail', successor: null }
+export const usedByApp = (record: DrillRecord, callee: string): DrillRecord => {
+  const flow = { callee, protocol: 'tcp', port: 25, connections: [1], messages: [4], replies: [4] } as const
+  return withEvidence(record, { traffic: [{ caller: 'app', endsMs: [1000], flows: [flow] }] })
+}
+export const carts: StateItem = { ...store('db'), kind: 'table', path: 'carts', product: undefined }
 const emptied = page({ keptRatio: 0.3, sizeRatio: 0.4 })
 const noAnswer = page({ status: null })
-const requiringSessions = (record: DrillRecord) => withObjectives(record, { sessions: 'kept' })
+export const requiringSessions = (record: DrillRecord) => withObjectives(record, { sessions: 'kept' })
 
 export const stateExamples: Examples = {
   'pages-survive': [
@@ -71,7 +81,7 @@ export const stateExamples: Examples = {
     fails(
       'an error with status 200',
       compared([page({ keptRatio: 0.7, error: 'It cannot be read' })], [uploads]),
-      '‹/list›, which says ‹It cannot be read›. It may need app:/data/uploads, which stayed behind',
+      '‹/list›, which says ‹It cannot be read›. It may need app:/data/uploads',
     ),
     fails('an emptied page', compared([emptied]), 'has lost its content'),
     fails('a redirect to an installer', compared([page({ keptRatio: 0, sizeRatio: 2, isElsewhere: true })]), '/list'),
@@ -79,19 +89,9 @@ export const stateExamples: Examples = {
     fails(
       'a read that lacks its key',
       compared([{ name: 'read', reading: { ...working, isRejected: true } }], [store('cache'), store('redis')]),
-      'the request "read", which lacks the expected content. It may need redis,',
+      'the request "read", which lacks the expected content. It may need cache or redis',
     ),
-    fails(
-      'of two lost services, the app used one',
-      withEvidence(compared([noAnswer], [{ ...mail, service: 'spare', holder: 'spare' }, mail]), { traffic: [toMail] }),
-      'may need mail, which nothing has replaced. The traffic shows that app used mail',
-    ),
-    fails('a lost service', compared([noAnswer], [mail]), 'may need mail, which nothing has replaced'),
-    isUnknown(
-      'lost files after a crawl that was cut short',
-      withEvidence(good, { appState: { ...compared([], [uploads]).evidence.appState!, isCutShort: true } }),
-      'answered too few requests',
-    ),
+    fails('a lost service', compared([noAnswer], [mail]), 'It may need mail'),
     fails(
       'a value that a lost key has encrypted',
       compared([page({ lackedText: { quote: 'Your IBAN: …', wasReplaced: false } })], [keys]),
@@ -106,7 +106,7 @@ export const stateExamples: Examples = {
     fails(
       'lost settings, beside one lost upload',
       compared([photo, emptied, emptied, emptied], [uploads, keys], { loginError: 'status 500' }),
-      'such as ‹/list›, which has lost its content. A new login fails (status 500). 1 of them lacks files in app:/data/uploads. The rest may need app:/etc/app.key',
+      'such as ‹/list›, which has lost its content. A new login fails (status 500). The missing files are in app:/data/uploads. They may also need app:/etc/app.key',
     ),
     isUnknown('a page without an answer', compared([noAnswer]), 'got no usable answer'),
     isUnknown(
@@ -125,35 +125,12 @@ export const stateExamples: Examples = {
     passes('a valid login', requiringSessions(compared([])), 'no page needed a new login'),
     passes('a page that only time has repaired', compared([{ ...home, withOldLogin: working }]), 'no page needed'),
     doesNotApply('a broken login', compared([photo], [], { loginError: 'status 500' }), 'no login worked'),
-    warns('a store without a telling name', compared([loggedOut], [store('kv')]), "in the app's memory, or depend"),
+    warns(
+      'a store without a telling name',
+      compared([loggedOut], [store('kv')]),
+      "in the app's memory, or depend on kv",
+    ),
     warns('sessions in memory', compared([loggedOut]), "in the app's memory"),
-    warns(
-      'sessions in a store',
-      generated(compared([loggedOut], [keys, store('cache'), store('sessions')])),
-      'depend on the data in sessions. To keep them, add sessions to second-region.replicate.',
-    ),
-    fails(
-      'sessions that must be kept',
-      requiringSessions(compared([loggedOut], [keys])),
-      'the data in app:/etc/app.key',
-    ),
-  ],
-  'generated-keys': [
-    passes('the same keys', compared([], [{ ...keys, files: arrived }]), 'nothing to report'),
-    warns('other keys', compared([], [keys]), 'The generated keys in app:/etc/app.key stayed behind'),
-  ],
-  'state-untested': [
-    passes('a verified copy', generated(compared([], [{ ...uploads, files: arrived }]), copyingUploads), 'nothing'),
-    passes('a folder that a page needs', compared([photo], [uploads]), 'nothing to report'),
-    warns('a copy that did not arrive', generated(compared([], [uploads]), copyingUploads), 'app:/data/uploads'),
-    warns(
-      'an empty copy',
-      generated(compared([], [{ ...uploads, files: { ...arrived, total: 0, arrived: 0 } }]), copyingUploads),
-      'app:/data/uploads',
-    ),
-    warns('files that no page needs', compared([], [uploads, store('redis')]), 'app:/data/uploads or redis'),
-    warns('an unlogged table', compared([], [database, carts]), 'No compared page needed db:carts'),
-    warns('a page that has changed', compared([page({ keptRatio: 0.9 })], [uploads]), '‹/list› has lost a part'),
-    warns('no page', compared([], [], { pages: [] }), 'No page was compared'),
+    fails('sessions that must be kept', requiringSessions(compared([loggedOut], [keys])), 'depend on app:/etc/app.key'),
   ],
 }

@@ -16,7 +16,17 @@ const drillCheck = 'test/checker/every-drill.test.ts'
 /** The slowest tests of a concurrent group start first, so that the concurrent files finish at about the same time. */
 const slowest = {
   integration: ['agent', 'agent-rebuild', 'bridge', 'harmless-advice', 'relay', 'two-drivers', 'watchdog'],
-  compose: ['cases', 'dashboard', 'map', 'miniflux', 'optional-cache', 'patroni', 'second-region', 'worker'],
+  compose: [
+    'cases',
+    'dashboard',
+    'inventory',
+    'map',
+    'miniflux',
+    'optional-cache',
+    'patroni',
+    'second-region',
+    'worker',
+  ],
 }
 const isSlow = (file: string): boolean => Object.values(slowest).flat().includes(basename(file, '.test.ts'))
 const slowestFirst = (left: string, right: string): number => Number(isSlow(right)) - Number(isSlow(left))

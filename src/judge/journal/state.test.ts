@@ -1,82 +1,95 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { parse } from 'yaml'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import { delaying, withEffects } from '#test/rules/records.ts'
+import { accepting, moved } from '#test/rules/parts.ts'
 import {
   arrived,
+  carts,
   compared,
   copyingUploads,
   database,
   generated,
   keys,
+  loggedOut,
   lost,
   page,
   photo,
+  requiringSessions,
   store,
   uploads,
+  usedByApp,
 } from '#test/rules/state.ts'
 
-const fixesOf = (record: DrillRecord) => measure(record).state!.fixes.map(({ text }) => text)
-const rowsOf = (record: DrillRecord) =>
-  measure(record).state!.rows.map(({ location, transfer, status, loss }) =>
-    [location, transfer, status, loss].join(' | '),
-  )
+const blockOf = (record: DrillRecord): unknown => parse(measure(record).state!.block)
 
-test('the fix has the needed folder, the keys and the present entries, but no other folder or store', () => {
-  const items = [uploads, keys, { ...uploads, path: '/data/exports' }, store('redis'), store('queue')]
-  const record = generated(compared([photo], items), {
-    replicated: ['db', 'queue'],
-    copies: [{ service: 'worker', path: '/my files' }],
-  })
-  const [advice, ...lines] = fixesOf(record)
-  assert.match(advice!, /under "second-region" in the topology, and keep its other keys:$/)
-  assert.deepEqual(lines, ['copy: ["worker:/my files", app:/data/uploads, app:/etc/app.key]'])
-})
-
-test('a page that names no file may need any folder or store, except those that the app rebuilds', () => {
-  const rebuilt = { ...uploads, path: '/var/views', files: { ...lost, total: 50, different: 40 } }
-  const search = { ...store('search', 'mongodb'), path: '/data/db' }
+test('one block settles every open part, and repeats the present entries', () => {
   const items = [
     uploads,
-    rebuilt,
-    { ...uploads, kind: 'derived', path: '/data/index' } as const,
-    store('cache'),
-    search,
-  ]
-  assert.equal(
-    fixesOf(generated(compared([page({ status: 404 })], items))).at(-1),
-    'copy: [app:/data/uploads, search:/data/db]',
-  )
-})
-
-test('a search index is not needed for a page that also names other files', () => {
-  const index = { ...uploads, kind: 'derived', path: '/data/index' } as const
-  const both = { ...photo, namedFolders: ['app:/data/index', 'app:/data/uploads'] }
-  assert.equal(fixesOf(generated(compared([both], [index, uploads]))).at(-1), 'copy: [app:/data/uploads]')
-})
-
-test('without a generated region, the fix names no setting', () =>
-  assert.deepEqual(fixesOf(compared([photo], [uploads])), ['Replicate app:/data/uploads, or add it to your backups.']))
-
-test('the table verifies only what has arrived', () => {
-  const items = [
-    { ...uploads, files: { ...arrived, total: 4, missing: 1, oldestLostMs: 3000 } },
-    { ...uploads, path: '/data/static', files: arrived },
+    keys,
+    { ...uploads, path: '/var/log' },
+    carts,
     store('redis'),
-    database,
+    store('cache'),
+    store('search', 'mongodb'),
   ]
-  assert.deepEqual(rowsOf(generated(compared([], items), copyingUploads)), [
-    'db | Replicated continuously | verified | 0 acknowledged writes',
-    'redis | Not replicated; starts empty | not-tested | All of its data',
-    'app:/data/uploads | Copied every 10 s | verified | 1 of 4 files',
-    'app:/data/static | Not copied | not-tested | Nothing',
-  ])
+  const plan = { replicated: ['db', 'queue'], copies: [{ service: 'worker', path: '/my files' }] }
+  assert.deepEqual(blockOf(accepting(generated(compared([], items), plan), 'mail')), {
+    'second-region': { replicate: ['queue', 'redis'], copy: ['worker:/my files', 'app:/data/uploads'] },
+    accept: { parts: ['mail', 'app:/var/log', 'cache', 'search'], tables: ['carts'] },
+  })
 })
 
-test('lost jobs are attributed to the store that had no replica', () => {
-  const moved = generated(compared([], [store('cache'), store('broker')]))
-  const record = withEffects(moved, delaying(9, 10), { backlog: 0 })
-  assert.equal(rowsOf(record)[1], 'broker | Not replicated; starts empty | needed | 10 queued jobs')
-  assert.equal(fixesOf(record).at(-1), 'replicate: [broker]')
+test('the files of a running database are never suggested for a copy', () => {
+  const index = { ...uploads, path: '/index', databases: ['/index'] }
+  assert.deepEqual(blockOf(moved({ ...uploads, databases: ['/data/uploads/app.db'] }, index)), {
+    'second-region': { copy: ['app:/data/uploads'] },
+    accept: { parts: ['app:/data/uploads/app.db', 'app:/index'] },
+  })
+})
+
+test('a folder outside the volumes is suggested only if a page may need it', () => {
+  const items = [{ ...uploads, place: 'container' } as const, keys, { ...keys, path: '/srv/cache' }]
+  const copiesFor = (...pages: Parameters<typeof compared>[0]) => blockOf(generated(compared(pages, items)))
+  assert.equal(copiesFor(), null)
+  assert.deepEqual(copiesFor(photo), { 'second-region': { copy: ['app:/data/uploads'] } })
+  assert.deepEqual(copiesFor(page({ status: 500 })), {
+    'second-region': { copy: ['app:/data/uploads', 'app:/etc/app.key'] },
+  })
+})
+
+test('an accepted folder that a page needs moves to the copies', () =>
+  assert.deepEqual(blockOf(accepting(generated(compared([photo], [uploads])), 'app:/data/uploads')), {
+    'second-region': { copy: ['app:/data/uploads'] },
+    accept: { parts: [] },
+  }))
+
+test('a store that may hold the required sessions is replicated, whatever its name', () =>
+  assert.deepEqual(blockOf(requiringSessions(generated(compared([loggedOut], [store('cache')])))), {
+    'second-region': { replicate: ['cache'] },
+  }))
+
+test('without a generated region, the block can only accept', () =>
+  assert.deepEqual(blockOf(compared([], [uploads])), { accept: { parts: ['app:/data/uploads'] } }))
+
+test('the table begins with the losses, and says if a folder had too many files', () => {
+  const items = [
+    database,
+    { ...uploads, files: { ...arrived, total: 4, missing: 1, oldestLostMs: 3000 } },
+    { ...uploads, path: '/static', files: arrived },
+    { ...uploads, path: '/mail', files: { ...lost, isPartial: true }, examples: ['/mail/inbox'] },
+    store('redis'),
+  ]
+  const { rows } = measure(usedByApp(generated(compared([], items), copyingUploads), 'redis')).state!
+  assert.deepEqual(
+    rows.map(({ location, state, transfer, evidence }) => [location, state, transfer, evidence].join(' | ')),
+    [
+      'redis | lost | None | app used it, and its successor starts empty',
+      'app:/mail | lost | None | 3 of its newest 3 files stayed behind, such as ‹/mail/inbox›',
+      'app:/static | unverified | None | the drill left no data there, and nothing shows that data would be transferred',
+      'db | verified | Replicated continuously | it has every acknowledged write',
+      'app:/data/uploads | verified | Copied every 10 s | 3 of 4 files arrived; those after the last copy are lost',
+    ],
+  )
 })

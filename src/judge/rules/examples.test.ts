@@ -10,6 +10,7 @@ import { rejectionExamples } from '#test/rules/rejections.ts'
 import { safetyExamples } from '#test/rules/safety.ts'
 import { serviceExamples } from '#test/rules/services.ts'
 import { responseExamples } from '#test/rules/responses.ts'
+import { partExamples } from '#test/rules/parts.ts'
 import { stateExamples } from '#test/rules/state.ts'
 import { validityExamples } from '#test/rules/validity.ts'
 import { coreRules } from './table.ts'
@@ -27,6 +28,7 @@ testExamples(coreRules, {
   ...validityExamples,
   ...responseExamples,
   ...stateExamples,
+  ...partExamples,
   ...findingExamples,
   ...mapExamples,
 })

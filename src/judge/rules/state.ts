@@ -1,20 +1,18 @@
 // The state of an app that stays behind when other containers, or a restored store, take over.
 import { type ComparedPage, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { expectsFinalOutage } from '#schema/runbook/runbook-steps.ts'
-import { formatCount, formatList } from '#schema/values.ts'
+import { formatCount, formatList, wasOrWere } from '#schema/values.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { Drill } from '../measure/measure.ts'
 import { findDefect } from '../measure/state/pages.ts'
-import { additionsFor } from '../measure/state/plan.ts'
-import { distinctItems, hasPurpose, hasSessions, isCarried, lostFilesOf, type Move } from '../measure/state/state.ts'
-import { isVerified } from '../measure/state/verified.ts'
-import { policy } from '../policy.ts'
-import { fail, finding, type Outcome, pass, passUnless, type Rule, unknown } from './rule.ts'
+import { openPartsOf, type Part, takeInventory } from '../measure/state/inventory.ts'
+import type { Move } from '../measure/state/state.ts'
+import { fail, type Outcome, pass, passUnless, type Rule, unknown } from './rule.ts'
 
 const maxNamed = 4
 
 function nameAll(items: readonly StateItem[], type: 'conjunction' | 'disjunction' = 'conjunction'): string {
-  const names = distinctItems(items).map(locationOf)
+  const names = [...new Set(items.map(locationOf))]
   const shown = names.length > maxNamed + 1 ? [...names.slice(0, maxNamed), `${names.length - maxNamed} more`] : names
   return formatList(shown, type)
 }
@@ -45,24 +43,13 @@ export const nameOfPage = ({ name }: ComparedPage): string =>
 /** Whether a page is certainly broken. A page that only has different text in one region may be meant to differ. */
 const isSurelyBroken = ({ reading: { lackedText } }: ComparedPage): boolean => lackedText?.wasReplaced !== true
 
-function describeCauses(move: Move, subject: string): string {
-  const { broken, needed, suspected, isUnexplained, callers, loginError } = move
-  const { absent = [], present = [] } = Object.groupBy(suspected, ({ kind, successor }) =>
-    successor === null && ['service', 'store'].includes(kind) ? 'absent' : 'present',
-  )
+function describeCauses({ needed, suspected, loginError }: Move, subject: string): string {
   const sentences = loginError === undefined ? [] : [`A new login fails (${loginError})`]
-  const { length: explained } = broken.filter(({ namedFolders }) => namedFolders)
-  const isDivided = explained > 0 && explained < broken.length
-  const may = `${isDivided ? 'The rest' : subject} may ${needed.length === 0 || isDivided ? '' : 'also '}need`
-  if (isDivided)
-    sentences.push(`${explained} of them ${explained === 1 ? 'lacks' : 'lack'} files in ${nameAll(needed)}`)
-  else if (needed.length > 0) sentences.push(`The missing files are in ${nameAll(needed)}`)
-  if (absent.length > 0) sentences.push(`${may} ${nameAll(absent)}, which nothing has replaced`)
-  for (const { service } of absent.filter((item) => callers.has(item.service)))
-    sentences.push(`The traffic shows that ${formatList(callers.get(service)!)} used ${service}`)
-  if (present.length > 0) sentences.push(`${may} ${nameAll(present)}, which stayed behind`)
-  if (isUnexplained)
-    sentences.push("The data may be in the app's memory, or in a folder whose name suggests logs or a cache")
+  if (needed.length > 0) sentences.push(`The missing files are in ${nameAll(needed)}`)
+  if (suspected.length > 0)
+    sentences.push(`${subject} may ${needed.length > 0 ? 'also ' : ''}need ${nameAll(suspected, 'disjunction')}`)
+  if (needed.length + suspected.length === 0)
+    sentences.push("The data may be in the app's memory, or in a temporary folder")
   return sentences.map((sentence) => `. ${sentence}`).join('')
 }
 
@@ -89,21 +76,12 @@ function judgeMove(move: Move): Outcome | null {
 
 function findProblems({ moves, context: { record } }: Drill): readonly Outcome[] {
   const { runbook, evidence, steps, interruption } = record
-  const { error, isCutShort } = evidence.appState!
+  const { error } = evidence.appState!
   const outcomes = moves.filter(({ isServing }) => isServing || !expectsFinalOutage(runbook)).map(judgeMove)
   // A page that one move has broken usually stays broken.
   const first = outcomes.find((outcome) => outcome?.status === 'fail') ?? outcomes.find(Boolean)
   if (first) return [first]
   if (error !== undefined) return [unknown(`the pages could not be compared: ${error}`)]
-  const lost = moves
-    .flatMap(({ items }) => items)
-    .filter((item) => item.kind === 'files' && lostFilesOf(item) > 0 && !isCarried(item, runbook.topology.secondRegion))
-  if (isCutShort && lost.length > 0 && moves[0]!.pages.length < policy.minCollectedPages)
-    return [
-      unknown(
-        `the files in ${nameAll(lost)} stayed behind, and the app answered too few requests to show whether a page needs them; stop other work on this machine, or raise the app's rate limit`,
-      ),
-    ]
   const isCompared = (kind: string): boolean => moves.some(({ command }) => command === kind)
   const unchecked = steps.find(({ action, failed }) => action !== null && failed === null && !isCompared(action))
   if (unchecked === undefined || interruption !== null) return []
@@ -135,20 +113,9 @@ export const pagesSurvive: Rule = {
   },
 }
 
-function describeLogout({ sessionHolders }: Move, drill: Drill): string {
-  if (sessionHolders.length === 0) return "Users must log in again. Their sessions may be in the app's memory."
-  const { topology, objectives } = drill.context.record.runbook
-  const additions = [...additionsFor(topology.secondRegion, sessionHolders)].map(
-    ([key, names]) => `${formatList(names)} to second-region.${key}`,
-  )
-  // Omit the advice if `sessions` is an objective, because the report then suggests the fix separately.
-  const isNamed = sessionHolders.some(hasSessions)
-  const advice =
-    additions.length === 0 || objectives.sessions
-      ? ''
-      : ` To ${isNamed ? 'keep them' : 'test that'}, add ${formatList(additions)}.`
-  const belief = isNamed ? 'probably' : "are in the app's memory, or"
-  return `Users must log in again. Their sessions ${belief} depend on the data in ${nameAll(sessionHolders, 'disjunction')}.${advice}`
+function describeLogout({ leftBehind }: Move): string {
+  const alternative = leftBehind.length === 0 ? '' : `, or depend on ${nameAll(leftBehind, 'disjunction')}`
+  return `Users must log in again. Their sessions may be in the app's memory${alternative}.`
 }
 
 export const sessions: Rule & { readonly id: 'sessions' } = {
@@ -168,59 +135,35 @@ export const sessions: Rule & { readonly id: 'sessions' } = {
   judge(drill) {
     const isRequired = drill.context.record.runbook.objectives.sessions !== undefined
     const move = drill.moves.find(({ loggedOut, isConclusive }) => isConclusive && loggedOut.length > 0)
-    if (move !== undefined) return { status: isRequired ? 'fail' : 'warning', reason: describeLogout(move, drill) }
+    if (move !== undefined) return { status: isRequired ? 'fail' : 'warning', reason: describeLogout(move) }
     return pass('no page needed a new login')
   },
 }
 
-const generatedKeys = finding({
-  id: 'generated-keys',
-  summary: 'A service that takes over has the same secret keys as the one that it replaces.',
-  remedy: "Supply the keys from the service's configuration, instead of letting it generate them.",
-  notApplicable: whyNotCompared,
-  find({ moves }) {
-    const keys = moves.flatMap(({ lostKeys }) => lostKeys)
-    if (keys.length === 0) return null
-    return `The generated keys in ${nameAll(keys)} stayed behind. Anything that they have signed or encrypted, such as tokens and two-factor secrets, is then unusable. Supply them from configuration.`
-  },
-})
+const itemsOf = (parts: readonly Part[]): readonly StateItem[] => parts.map(({ item }) => item)
 
-/** Whether a page has lost words, which the load or the passing of time may also have removed. */
-const hasLostWords = ({ reading }: ComparedPage): boolean =>
-  findDefect(reading) === null && (reading.keptRatio ?? 1) < 1 && reading.hasNewRows !== true
-
-const stateUntested = finding({
-  id: 'state-untested',
+const partsSurvive: Rule = {
+  id: 'parts-survive',
+  kind: 'safety',
   summary:
-    'Each folder or store that may stay behind in a failover is either verified, or needed by a request that would reveal its loss.',
-  remedy: 'Create such data in `setup`, and add a request that reads it.',
-  notApplicable: whyNotCompared,
-  find(drill) {
-    const { moves } = drill
-    if (countCompared(drill) === 0)
-      return "No page was compared after the fault, so the app's files were not tested. Add a request that reads one."
-    const explained = moves.flatMap((move) => [
-      move.needed,
-      move.suspected,
-      move.sessionHolders,
-      move.jobHolders,
-      move.lostKeys,
-    ])
-    const known = new Set(explained.flat().map(locationOf))
-    const isCache = (item: StateItem): boolean =>
-      item.kind === 'derived' || (item.kind === 'store' && hasPurpose(item, 'cache'))
-    const untested = distinctItems(moves.flatMap(({ items }) => items)).filter(
-      (item) => !known.has(locationOf(item)) && !isVerified(item, drill) && !item.isDatabase && !isCache(item),
+    'Each store, volume and service that a failover or a restore displaces is verified afterwards, or the topology accepts its loss.',
+  remedy: 'Replicate or copy the part, or list it under `accept.parts`.',
+  excusedBy: [],
+  isIndependentOfLoad: true,
+  notApplicable: (drill) => (drill.moves.some(({ items }) => items.length > 0) ? null : 'no part was displaced'),
+  judge(drill) {
+    const parts = takeInventory(drill)
+    const { lost = [], unverified = [] } = Object.groupBy(openPartsOf(parts), ({ state }) => state)
+    const { verified = [], accepted = [] } = Object.groupBy(parts, ({ state }) => state)
+    if (lost.length > 0) return fail(`${nameAll(itemsOf(lost))} ${wasOrWere(lost.length)} lost`)
+    if (unverified.length > 0) return unknown(`nothing shows that ${nameAll(itemsOf(unverified))} would survive`)
+    if (drill.context.stack.isAvailabilityOnly)
+      return unknown('the workload has no write, so nothing shows that the database would survive')
+    const count = `${verified.length} of ${formatCount(parts.length, 'part')} ${wasOrWere(verified.length)} verified`
+    return pass(
+      accepted.length === 0 ? count : `${count}, and the topology accepts the loss of ${nameAll(itemsOf(accepted))}`,
     )
-    const { pattern, copies = [] } = drill.context.record.runbook.topology.secondRegion ?? {}
-    if (untested.length === 0 && pattern === 'one-writer' && copies.length > 0)
-      return 'Files are copied only from region a to region b, so those that users store in region b are missing in region a until a failback. Keep them in a store that both regions share.'
-    if (untested.length === 0) return null
-    const changed = moves.flatMap(({ pages }) => pages).find(hasLostWords)
-    if (changed === undefined)
-      return `No compared page needed ${nameAll(untested, 'disjunction')}, and nothing shows that their data would survive. Create such data in \`setup\`, and add a request that reads it.`
-    return `Nothing shows that the data in ${nameAll(untested)} would survive, and ${nameOfPage(changed)} has lost a part of its text. Check whether that page needs the data.`
   },
-})
+}
 
-export const stateRules: readonly Rule[] = [pagesSurvive, generatedKeys, stateUntested]
+export const stateRules: readonly Rule[] = [partsSurvive, pagesSurvive]

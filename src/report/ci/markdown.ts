@@ -54,7 +54,7 @@ function escapeAroundCode(text: string): string {
 const headingLines = (text: string): readonly string[] => [`#### ${escapeMarkdown(text)}`, '']
 
 function cell(value: Value): string {
-  if (typeof value === 'object' && 'status' in value) return `${marks[value.status]} ${value.status}`
+  if (typeof value === 'object' && 'status' in value) return `${marks[value.status]} ${textOf(value)}`
   return escapeMarkdown(textOf(value))
 }
 

@@ -39,7 +39,7 @@ export function statusOf({ verdict, map }: Journal): Exclude<ShownVerdict, 'erro
  * first word may be the name of a service, a request or a fault, and must keep its case.
  */
 const ordinaryStart =
-  /^(?=(?:the|there|no|not|every|all|only|too|two|requests|reads|writes|clients|service|earlier|in|for|killing|calls|container|region|external|could) )./
+  /^(?=(?:the|a|its?|both|nothing|there|no|not|every|all|only|too|two|requests|reads|writes|clients|service|earlier|in|for|killing|calls|container|region|external|could) )./
 
 export function toSentence(clause: string): string {
   const text = clause.replace(ordinaryStart, (letter) => letter.toUpperCase())
@@ -70,7 +70,7 @@ export type Value =
   | string
   | number
   | FormattedMetric
-  | { readonly status: RuleStatus }
+  | { readonly status: RuleStatus; readonly text?: string }
   | { readonly text: string; readonly detail: string }
   | { readonly text: string; readonly href: string }
 
@@ -100,7 +100,7 @@ export interface Section {
 
 export function textOf(value: Value): string {
   if (typeof value !== 'object') return String(value)
-  if ('status' in value) return value.status
+  if ('status' in value) return value.text ?? value.status
   return 'detail' in value ? `${value.text} (${value.detail})` : value.text
 }
 

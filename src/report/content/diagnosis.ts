@@ -29,7 +29,7 @@ const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
 }
 
 /** The rules about an app's files, sessions and standby. No diagnosis of an outage or a loss explains their failure. */
-const undiagnosedRules = ['pages-survive', 'sessions', 'copy-rpo', 'standby-starts', 'standby-idle']
+const undiagnosedRules = ['parts-survive', 'pages-survive', 'sessions', 'copy-rpo', 'standby-starts', 'standby-idle']
 
 interface DiagnosisRow {
   readonly duration: string
@@ -214,7 +214,7 @@ function admitUnknownCause(journal: Journal, summaries: readonly DiagnosisSummar
   const { verdict, rules, advice = [], state, rto } = journal
   const isKnown = summaries.some(({ sentences }) => sentences.some(({ isCause, isSymptom }) => isCause && !isSymptom))
   const hasTwoPrimaries = rules.some(({ id, status }) => id === 'no-split-brain' && status === 'fail')
-  if (verdict !== 'fail' || isKnown || hasTwoPrimaries || advice.some(hasFix) || state?.fixes.length) return summaries
+  if (verdict !== 'fail' || isKnown || hasTwoPrimaries || advice.some(hasFix) || state?.block) return summaries
   // The phases of an outage that has ended explain its length.
   const first = summaries.find(({ rows }) => rows.length <= 1 || rto.ongoingOutageMs !== null)
   const admission = { text: 'The cause is unknown.', setting: null, isCause: true, isSymptom: true } as const

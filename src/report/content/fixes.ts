@@ -14,14 +14,13 @@ import type { Journal } from '#schema/journal/journal.ts'
 import { caseJournals } from './cases.ts'
 import type { Fact, Instructions } from './content.ts'
 import { diagnosesOf, hasFix } from './diagnosis.ts'
+import { fixesForState } from './state.ts'
 import { rootProblemsOf } from './statements.ts'
 
 export interface Fix {
   readonly text: string
   /** The snippet and the notes that follow the text. */
   readonly instructions?: Instructions
-  /** Set for a line to paste. */
-  readonly isCommand?: true | undefined
 }
 
 /**
@@ -241,7 +240,7 @@ export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal])
   const diagnosed = (...topics: DiagnosisTopic[]): readonly Fix[] =>
     failed.length === 0 ? [] : diagnosedFixes(journal, ...topics).map((text) => ({ text }))
   const forData = [
-    ...(problems.length > 0 ? (journal.state?.fixes ?? []) : []),
+    ...fixesForState(journal),
     ...diagnosed('loss', 'corruption', 'jobs'),
     ...settings.map((setting) => ({ text: `Check the setting ${setting}.` })),
     ...(problems.length > 0 ? fixesForDamage(journal, drill) : []),

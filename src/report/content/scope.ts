@@ -5,7 +5,7 @@ import { availableNsOf, type CaseResult, dataSetJournals, type Journal } from '#
 import { isOfWorker } from '#schema/journal/map.ts'
 import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatCount, formatList, formatMs, wasOrWere } from '#schema/values.ts'
+import { formatBytes, formatCount, formatList, formatMs, wasOrWere } from '#schema/values.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
 import { sum } from '#util/distribution.ts'
 import { firedrill } from '#world/host/checkout.ts'
@@ -15,7 +15,6 @@ import { findingsOf, objectivesOf } from './rules.ts'
 
 /** The findings that are gaps, the most important first. Their reasons explain how to close them. */
 export const gapFindings = [
-  'state-untested',
   'jobs-unchecked',
   'pool-untested',
   'cached-reads',
@@ -277,6 +276,8 @@ function describeScope(...drills: readonly Journal[]): string | null {
   const clauses = [`The load had ${hasWrites && hasReads ? 'reads and writes' : onlyKind}`]
   if (hasWrites) clauses.push(`${formatCount(verified, 'write')} ${wasOrWere(verified)} verified`)
   if (faultMs > 0) clauses.push(`the longest fault lasted ${formatMs(faultMs)}`)
+  const bytes = Math.max(...journals.map(({ largestStoreBytes = 0 }) => largestStoreBytes))
+  if (bytes > 0) clauses.push(`the largest store had ${formatBytes(bytes)} on disk`)
   const last = clauses.pop()
   return clauses.length === 0 ? `${last}.` : `${clauses.join(', ')}, and ${last}.`
 }

@@ -54,6 +54,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
   ]
   const sections: readonly Section[] = [
     { id: 'reveal', title: 'The hidden fault', facts: exerciseFacts(journal), isInSummary: true },
+    { ...tableSection('app-state', stateTable(journal)), isInSummary: true },
     {
       id: 'results',
       title: 'Objectives and findings',
@@ -67,7 +68,6 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     tableSection('cases', casesTable(journal)),
     { id: 'diagnosis', title: 'Diagnosis', diagnoses: main },
     { id: 'fixes', title: 'What to change', facts: fixFacts(journal) },
-    { ...tableSection('app-state', stateTable(journal)), isInSummary: true },
     ...regionSections(journal),
     tableSection('broken-pages', brokenPagesTable(journal)),
     gapsSection(journal),

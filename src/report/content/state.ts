@@ -1,30 +1,46 @@
 // Presents the state of an app after a failover or a restore.
 import type { Journal } from '#schema/journal/journal.ts'
-import type { StateRow } from '#schema/journal/state.ts'
-import { formatCount } from '#schema/values.ts'
-import type { ReportTable } from './content.ts'
+import type { RuleStatus } from '#schema/journal/rules.ts'
+import type { PartState } from '#schema/journal/state.ts'
+import { type ReportTable, toSentence } from './content.ts'
+import type { Fix } from './fixes.ts'
+import type { Row } from './rows.ts'
 
-const verdicts: Readonly<Record<StateRow['status'], string>> = {
-  verified: 'Yes',
-  needed: 'No',
-  'not-tested': 'Not tested',
+const statuses: Readonly<Record<PartState, RuleStatus>> = {
+  lost: 'fail',
+  unverified: 'unknown',
+  accepted: 'not-applicable',
+  verified: 'pass',
 }
 
-export function stateTable({ state, topology }: Journal): ReportTable {
-  const { rows = [], comparedPages = 0 } = state ?? {}
-  const transfer = topology.secondRegion ? 'how it reaches the second region' : 'how it reaches its successor'
+export function stateTable({ state }: Journal): ReportTable {
   return {
     title: "The app's state",
-    note: `firedrill compared ${formatCount(comparedPages, 'page')}, and the files that existed shortly before the fault. "Not tested" does not mean safe. Logs and cached files are omitted.`,
-    columns: ['state', 'where it lives', transfer, 'verified', 'lost'],
-    rows: rows.map((row) => [
-      row.name,
-      row.place === undefined ? row.location : `${row.location}, ${row.place}`,
+    note: 'The files were listed shortly before each move. Those outside the volumes appear only if a page may need them.',
+    columns: ['part', 'state', 'evidence', 'kind', 'transfer'],
+    rows: (state?.rows ?? []).map((row) => [
+      row.location,
+      { status: statuses[row.state], text: row.state },
+      toSentence(row.evidence),
+      row.kind,
       row.transfer,
-      `${verdicts[row.status]}: ${row.evidence}`,
-      row.loss,
     ]),
   }
+}
+
+/** The evidence for each part that keeps the drill from passing. */
+export function openPartRows({ state }: Journal): readonly Row[] {
+  const open = state?.rows.filter(({ isOpen }) => isOpen) ?? []
+  return open.map((row) => ({ label: '', text: `${row.location} is ${row.state}: ${row.evidence}.` }))
+}
+
+export function fixesForState({ state }: Journal): readonly Fix[] {
+  if (!state?.block) return []
+  const text =
+    'Decide what becomes of each part. A copy or a replica below only rehearses one that production needs too.'
+  const where = 'into the topology file, and keep the other settings under these keys'
+  const code = { workaround: false, where, snippet: state.block, notes: [] }
+  return [{ text, instructions: { code, isPackaged: false, cautions: [], docs: [] } }]
 }
 
 export function brokenPagesTable({ state }: Journal): ReportTable {
@@ -40,12 +56,9 @@ export function brokenPagesTable({ state }: Journal): ReportTable {
   }
 }
 
-/** The label of a rule in a summary. A rule about the app's state is labeled with what it checks, such as `files`. */
-export function labelOfRule({ state, rules }: Journal, id: string): string {
-  if (id === 'rpo' && state?.takeover !== undefined) return 'database'
-  if (id === 'generated-keys') return 'keys'
-  if (id !== 'pages-survive') return id
-  const hasPassed = rules.some((rule) => rule.id === id && rule.status === 'pass')
-  const { needed = [], verified = [] } = Object.groupBy(state?.rows ?? [], ({ status }) => status)
-  return (hasPassed ? verified : needed).some(({ place }) => place !== undefined) ? 'files' : 'pages'
+const labels: Readonly<Record<string, string>> = { 'parts-survive': 'state', 'pages-survive': 'pages' }
+
+/** The label of a rule in a summary. A rule about the app's state is labeled with what it checks, such as `pages`. */
+export function labelOfRule({ state }: Journal, id: string): string {
+  return id === 'rpo' && state?.takeover !== undefined ? 'database' : (labels[id] ?? id)
 }

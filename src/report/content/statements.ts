@@ -178,7 +178,7 @@ export function rootProblemsOf(journal: Journal): readonly RuleResult[] {
   const hasFailed = (rule: string): boolean => problems.some(({ id, status }) => id === rule && status === 'fail')
   // Writes that may still be queued leave the recovery unverified.
   const hasBacklog = journal.stack.effect?.isRead && hasFailed('effect')
-  const hasLostState = hasFailed('pages-survive')
+  const hasLostState = hasFailed('parts-survive') || hasFailed('pages-survive')
   const hasUndoneWork = hasFailed('effect') || hasFailed('no-partial-writes')
   const isRepeated = ({ id, status }: RuleResult): boolean => {
     if (hasLostState && status === 'unknown' && rulesAfterLostState.has(id)) return true
@@ -212,7 +212,9 @@ export function statementsOf(journal: Journal): Record<'problems' | 'others', re
   const limited = objectivesOf(journal)
   const ofState = journal.rules.filter(
     (result) =>
-      ['pages-survive', 'sessions'].includes(result.id) && result.status === 'pass' && !limited.includes(result),
+      ['parts-survive', 'pages-survive', 'sessions'].includes(result.id) &&
+      result.status === 'pass' &&
+      !limited.includes(result),
   )
   const met = [...ofState, ...limited.filter((result) => !withholdsPass(result))]
   return {

@@ -21,7 +21,7 @@ import { describeContainerExits } from '../content/measurement-warnings.ts'
 import { unappliedFacts } from '../content/objective-sources.ts'
 import { describeShares, regionFacts } from '../content/regions.ts'
 import { itemRows, labelFirst, type Level, renderRows, renderVerdict, type Row } from '../content/rows.ts'
-import { labelOfRule } from '../content/state.ts'
+import { labelOfRule, openPartRows } from '../content/state.ts'
 import { isAppDrill, noWriteLost, sentenceOf, type Statement, statementsOf } from '../content/statements.ts'
 import { summarizeSteering } from '../content/steering.ts'
 
@@ -50,7 +50,15 @@ const maxLogLines = 3
 const recoveryObjectives = new Set(['app-recovery', 'rto'])
 const recoveryRules = recoveryObjectives.union(new Set(['pool-recovery', 'service-recovery']))
 /** The objectives that always get their own row. If several other objectives pass, one row counts them. */
-const mainObjectives = new Set([...recoveryObjectives, 'rpo', 'effect', 'region-return', 'pages-survive', 'sessions'])
+const mainObjectives = new Set([
+  ...recoveryObjectives,
+  'rpo',
+  'effect',
+  'region-return',
+  'parts-survive',
+  'pages-survive',
+  'sessions',
+])
 /** The rules whose result text is clear by itself. In a list of cases, other results get the rule's name appended. */
 const plainRules = new Set([
   ...mainObjectives,
@@ -194,12 +202,14 @@ function drillRows(journal: Journal): readonly Row[] {
   const fixes = fixesOf(journal).map((fix): Row => ({ ...fix, label: '', style: 'cyan' }))
   const results = [...problemRows(journal), ...otherRows(journal)]
   const relabel = (row: Row): Row => ({ ...row, label: labelOfRule(journal, row.label) })
+  const details: Readonly<Record<string, readonly Row[]>> = {
+    rto: [...shareRows(journal), ...faultRtoRows(journal)],
+    'parts-survive': openPartRows(journal),
+  }
   return [
     ...exerciseFacts(journal),
     ...describeFaults(journal).map((text) => ({ label: 'Fault', text })),
-    ...results.flatMap((row) =>
-      row.label === 'rto' ? [row, ...shareRows(journal), ...faultRtoRows(journal)] : relabel(row),
-    ),
+    ...results.flatMap((row) => [relabel(row), ...(details[row.label] ?? [])]),
     ...doubtRows(journal).map(relabel),
     ...regionFacts(journal),
     ...labelFirst('Why', causeRows(journal)),

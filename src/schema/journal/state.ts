@@ -1,22 +1,25 @@
 // The state of an app after a failover or a restore, as it appears in a journal.
 import { z } from 'zod'
 
+/**
+ * From worst to best. A `lost` part held data that stayed behind, or stopped working. For an `unverified` one, the drill
+ * could not tell. The topology says that an `accepted` one does not matter.
+ */
+export const partStates = ['lost', 'unverified', 'accepted', 'verified'] as const
+export type PartState = (typeof partStates)[number]
+
 const stateRow = z.object({
-  /** Such as `Files` or `Database (postgres)`. */
-  name: z.string(),
   /** `SERVICE:PATH`, or the name of a service. */
   location: z.string(),
-  /** Such as `in a volume`. */
-  place: z.string().optional(),
-  /** How this state is transferred to the container that takes over. */
+  /** Such as `Files in a volume` or `Database (postgres)`. */
+  kind: z.string(),
+  /** How this part reaches the container that takes over. */
   transfer: z.string(),
-  /**
-   * `verified`: there is evidence that the state arrived. `needed`: the state stayed behind, and a request was affected
-   * by its absence.
-   */
-  status: z.enum(['verified', 'needed', 'not-tested']),
+  state: z.enum(partStates),
+  /** A clause that gives the reason for the state. */
   evidence: z.string(),
-  loss: z.string(),
+  /** True if `block` has a suggestion for this part. */
+  isOpen: z.boolean(),
 })
 export type StateRow = z.infer<typeof stateRow>
 
@@ -25,16 +28,14 @@ export const stateReport = z.object({
   comparedPages: z.int(),
   /** How the other region took over, such as `db was promoted in region b`. Only for a generated second region. */
   takeover: z.string().optional(),
+  /** The inventory, with the worst parts first. */
   rows: z.array(stateRow).readonly(),
   /**
    * `command` is the last operator command before the page broke. `symptom` completes a sentence about the page, such
    * as `has status 404`.
    */
   brokenPages: z.array(z.object({ command: z.string().optional(), name: z.string(), symptom: z.string() })).readonly(),
-  /**
-   * The changes that would transfer the state that requests lacked. `isCommand` marks a topology setting, which is
-   * displayed verbatim like a command.
-   */
-  fixes: z.array(z.object({ text: z.string(), isCommand: z.literal(true).optional() })).readonly(),
+  /** YAML for the topology file that copies, replicates or accepts each open part. Empty if there is none. */
+  block: z.string(),
 })
 export type StateReport = z.infer<typeof stateReport>

@@ -41,47 +41,61 @@ const comparedPage = z.object({
 export type ComparedPage = z.infer<typeof comparedPage>
 
 const fileCounts = z.object({
+  /** The number of files that were compared. */
   total: z.int(),
-  /** Absent from the successor. */
+  /** True if the folder's mount has too many files, so that only the newest were compared. */
+  isPartial: z.boolean(),
+  /** The number of files that the successor lacks. */
   missing: z.int(),
   /** The number of files that are present, but have other contents. */
   different: z.int(),
+  /** The number of missing files that are older than a periodic copy may be. */
+  overdue: z.int(),
   /** The number of files that were written in this world, and found unchanged. */
   arrived: z.int(),
-  /** The age of the oldest missing or different file when the files were listed. */
-  oldestLostMs: z.number().optional(),
+  /** The number of unchanged files that are older than the world, and not empty. */
+  preexisting: z.int(),
+  /** The age of the oldest missing or different file when the files were listed; 0 if there is none. */
+  oldestLostMs: z.number(),
 })
 export type FileCounts = z.infer<typeof fileCounts>
 
+/** A part of the stack that a move has displaced. */
 const stateItem = z.object({
-  /**
-   * The kind of state. `derived` files can usually be rebuilt, like a search index. `service` is a whole service that
-   * nothing has replaced. `tables` are the tables of a replicated store that are empty on its replica. Logs and caches
-   * are not listed.
-   */
-  kind: z.enum(['files', 'keys', 'sessions', 'derived', 'store', 'tables', 'service']),
+  /** A `table` belongs to a replicated store, but is unlogged, and therefore empty on the replica. */
+  kind: z.enum(['store', 'table', 'files', 'service']),
   /** The name that the service shares with its successor. */
   service: z.string(),
   /** The container that had the state, and the one that has replaced it. */
   holder: z.string(),
   successor: z.string().nullable(),
-  /** A folder or a single file. For a store, its volume. For tables, their names. */
+  /** A folder, a single file, or the name of a table. */
   path: z.string().optional(),
-  isInVolume: z.boolean().optional(),
-  /** Absent for a store, and if the files could not be listed completely. */
+  /**
+   * Where the files are. The service cannot write to the `output` of a job. A `shared` volume is outside the regions.
+   * The `container` itself loses its files at every deployment.
+   */
+  place: z.enum(['volume', 'bind', 'output', 'shared', 'container']).optional(),
+  /** Absent if the files could not be listed. */
   files: fileCounts.optional(),
-  /** The names of the files with keys, if `path` is a folder. */
-  keyFiles: z.array(z.string()).readonly().optional(),
+  /** The paths within the folder that belong to a running database. */
+  databases: z.array(z.string()).readonly().optional(),
+  /** The entries of the folder with the most lost files. They are redacted, but untrusted. */
+  examples: z.array(z.string()).readonly().optional(),
   /** The kind of a store, such as `redis`. */
   product: z.string().optional(),
   /** Set for the store in which the drill looks up its writes. */
   isDatabase: z.boolean().optional(),
+  /** Set for a store that the topology calls optional, unless its product is a database or a broker. */
+  isOptionalCache: z.boolean().optional(),
+  /** Set for a store that `second-region.replicate` supports. */
+  isReplicable: z.boolean().optional(),
 })
 export type StateItem = z.infer<typeof stateItem>
 
-/** An item's location, in the form of the topology's `copy` and `replicate`. */
-export const locationOf = ({ kind, service, path }: StateItem): string =>
-  kind === 'store' || path === undefined ? service : `${service}:${path}`
+/** An item's location, in the form of the topology's `copy`, `replicate` and `accept.parts`. */
+export const locationOf = ({ service, path }: Pick<StateItem, 'service' | 'path'>): string =>
+  path === undefined ? service : `${service}:${path}`
 
 const stateComparison = z.object({
   /** The operator's latest command, if there was one. */

@@ -105,6 +105,8 @@ export const evidence = z.object({
    * Absent if nothing in this drill takes over from the original containers or stores, so no state can be left behind.
    */
   appState: appStateEvidence.optional(),
+  /** The disk space of the largest store at the end of the load; 0 if none could be measured. */
+  largestStoreBytes: z.number().optional(),
   effects: effectEvidence.optional(),
   standby: z.array(standbyContainer).readonly().optional(),
   standbyFailure: standbyFailure.optional(),

@@ -4,10 +4,10 @@ import { regularExpression } from '#schema/journal/log-patterns.ts'
 
 export const acceptSettings = z.strictObject({
   parts: z
-    .array(z.string())
+    .array(z.string().regex(/^[\w.-]+(:(\/[^/\n]+)+)?$/, 'expected SERVICE, or SERVICE:PATH such as app:/data/logs'))
     .default([])
     .describe(
-      'Services whose own settings may lose writes when they are killed, because production has other settings, or that may do work in a standby region without users.',
+      'The stores and folders (`SERVICE:PATH`) whose data may be lost, and the services that a second region may lack, or that may do work there while it has no users.',
     ),
   errors: z.array(regularExpression).default([]).describe('Regular expressions for log lines that are harmless.'),
   dependencies: z
@@ -21,8 +21,14 @@ export const acceptSettings = z.strictObject({
   tables: z
     .array(z.string())
     .default([])
-    .describe('Tables that may lack or repeat a written key, and are not searched.'),
+    .describe('Tables that may lose their rows or repeat a written key, and are not searched.'),
 })
 export type AcceptSettings = z.infer<typeof acceptSettings>
 
 export const nothingAccepted: AcceptSettings = acceptSettings.parse({})
+
+/** The folders and files of a service that `accept.parts` lists. */
+export function acceptedPathsOf(accept: AcceptSettings | undefined, service: string): readonly string[] {
+  const prefix = `${service}:`
+  return (accept?.parts ?? []).filter((part) => part.startsWith(prefix)).map((part) => part.slice(prefix.length))
+}

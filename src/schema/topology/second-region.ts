@@ -14,6 +14,8 @@ export const twinOf = (service: string): string => `${service}-b`
 export interface CopiedPath {
   readonly service: string
   readonly path: string
+  /** The paths within it that are left out, because the topology accepts their loss. */
+  readonly skipped?: readonly string[]
 }
 
 /** A generated second region. Its services are named as in the user's compose file. */

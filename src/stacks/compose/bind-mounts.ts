@@ -8,8 +8,9 @@ import { RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
 import { twinOf } from '#schema/topology/second-region.ts'
 import { hostOfSite } from '#schema/topology/hosts.ts'
 import { formatBytes } from '#schema/values.ts'
+import { isWithinPath } from '#util/paths.ts'
 import { type ComposeProject, grantFolders, isDockerSocket } from './compose-model.ts'
-import { fileVersion, isSystemPath, isWithin, listFiles, measureFiles, realPath } from './host-files.ts'
+import { fileVersion, isSystemPath, listFiles, measureFiles, realPath } from './host-files.ts'
 import type { Outline } from './outline.ts'
 import { displayPath, reject } from './source-file.ts'
 import type { TopologySettings } from './topology-schema.ts'
@@ -77,9 +78,9 @@ export function planMounts(file: SourceFile, settings: TopologySettings, outline
     const refuse = (message: string): never => reject(file, ['mounts', keys[index]!], message)
     if (existsSync(folder) && !statSync(folder).isDirectory())
       refuse('only a folder can start empty. Remove this entry.')
-    if (!parents.some((path) => isWithin(path, folder)))
+    if (!parents.some((path) => isWithinPath(path, folder)))
       refuse(`no service mounts ${folder}. Name a mounted folder or a part of one, relative to the topology file.`)
-    const inner = paths.find((path) => isWithin(folder, path) && !emptied.includes(path))
+    const inner = paths.find((path) => isWithinPath(folder, path) && !emptied.includes(path))
     if (inner !== undefined) refuse(`it contains the mount ${inner}. List that too, or name a smaller folder.`)
   }
   return { binds, emptied }
@@ -125,7 +126,9 @@ export function foldersOnDisks({ disks, instances }: ComposeTopology, { binds }:
     const sites = new Set(mounts.flatMap(usersOf).map(({ site }) => site))
     const isWritten = mounts.some((mount) => mount.isWritable && usersOf(mount).length > 0)
     const isFolder = !existsSync(path) || statSync(path).isDirectory()
-    const overlaps = byPath.keys().some((other) => other !== path && (isWithin(other, path) || isWithin(path, other)))
+    const overlaps = byPath
+      .keys()
+      .some((other) => other !== path && (isWithinPath(other, path) || isWithinPath(path, other)))
     return isWritten && isFolder && !overlaps && sites.size === 1 && !sites.has(null) ? path : []
   })
 }

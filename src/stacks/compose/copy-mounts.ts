@@ -10,8 +10,9 @@ import { isReservedLabel, serviceLabel } from '#schema/world/labels.ts'
 import { formatBytes } from '#schema/values.ts'
 import { lastLines } from '#util/child-process.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { isWithinPath } from '#util/paths.ts'
 import { type CopiedMount, copiesFolder } from './bind-mounts.ts'
-import { isWithin, measureFiles } from './host-files.ts'
+import { measureFiles } from './host-files.ts'
 import type { PrivateKey } from './private-keys.ts'
 
 export interface CopyRequest {
@@ -100,7 +101,7 @@ async function runScript(
 export async function copyMounts(request: CopyRequest): Promise<void> {
   const { mounts, emptied, freeBytes, isRemote } = request
   const paths = [...new Set(mounts.map(({ path }) => path))].filter(existsSync)
-  const sources = paths.filter((path) => !paths.some((other) => other !== path && isWithin(other, path)))
+  const sources = paths.filter((path) => !paths.some((other) => other !== path && isWithinPath(other, path)))
   const excludes = emptied.map((path) => `--exclude=${argument(`${path.replaceAll(/[*?[\\]/g, '\\$&')}/*`)}`).join(' ')
   const sizes = await Array.fromAsync(sources, async (path) => {
     const { bytes, isPartial } = measureFiles(path, emptied)
@@ -128,7 +129,7 @@ export async function copyMounts(request: CopyRequest): Promise<void> {
       commands.push(`find ${copy} ! -type l ! -name '*.cnf' -exec chmod ${isWritable ? 'a+rwX' : 'a+rX'} {} +`)
   }
   for (const { path, mode, owner } of request.privateKeys ?? []) {
-    if (!sources.some((source) => isWithin(source, path))) continue
+    if (!sources.some((source) => isWithinPath(source, path))) continue
     const copy = quote(copiesFolder + path)
     commands.push(`chown ${owner} ${copy}`, `chmod ${mode.toString(8)} ${copy}`)
   }

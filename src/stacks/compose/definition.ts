@@ -182,10 +182,12 @@ function checkSetupServices(file: SourceFile, { setup }: TopologySettings, insta
 }
 
 function checkAccepted(file: SourceFile, { accept }: TopologySettings, instances: readonly Instance[]): void {
-  const names = instances.map(({ service }) => service)
+  const names = [...new Set(instances.flatMap(({ source, service }) => [source, service]))]
   for (const key of ['parts', 'dependencies'] as const)
     for (const [index, entry] of (accept?.[key] ?? []).entries()) {
-      const unknown = (key === 'parts' ? [entry] : entry.split(' -> ')).find((name) => !names.includes(name))
+      const unknown = (key === 'parts' ? entry.split(':', 1) : entry.split(' -> ')).find(
+        (name) => !names.includes(name),
+      )
       if (unknown !== undefined)
         reject(file, ['accept', key, index], `there is no service ${unknown}. Use one of ${names.join(', ')}.`)
     }

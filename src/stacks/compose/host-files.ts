@@ -6,8 +6,6 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 const kernelPath = /^\/(proc|sys|dev)(\/|$)/
 const systemFolder = /^\/((run|var\/run|var\/lib\/docker|lib\/modules)(\/.*)?|usr|var|var\/lib|etc|home|tmp)?\/?$/
 
-export const isWithin = (folder: string, path: string): boolean => `${path}/`.startsWith(join(folder, '/'))
-
 /**
  * Resolves symbolic links, even in a path that does not exist, because Docker would follow their copies out of the
  * volume. @throws EnvironmentError if a parent folder is unreadable

@@ -4,10 +4,10 @@ import { dirname } from 'node:path'
 import { type DockerAt, RunbookInvalid } from '#stacks/plugin.ts'
 import { hostOfSite } from '#schema/topology/hosts.ts'
 import { messageOf } from '#util/errors.ts'
+import { isWithinPath } from '#util/paths.ts'
 import type { Mounts } from './bind-mounts.ts'
 import type { Mount } from './compose-model.ts'
 import type { Definition } from './definition.ts'
-import { isWithin } from './host-files.ts'
 
 function isOriginal({ binds }: Mounts, mount: Mount): boolean {
   return binds.some(({ source, path }) => source === mount.source && path === null)
@@ -20,7 +20,8 @@ export function refuseSharing({ topology, outline, mounts }: Definition): void {
     ...instance,
     host: hostOfSite(topology, instance.runsWith ?? instance.site) ?? 'the hub',
   }))
-  const overlap = (a: Mount, b: Mount): boolean => isWithin(a.source!, b.source!) || isWithin(b.source!, a.source!)
+  const overlap = (a: Mount, b: Mount): boolean =>
+    isWithinPath(a.source!, b.source!) || isWithinPath(b.source!, a.source!)
   // Each generated region has its own copy of a bind mount.
   const mayBeShared = (mount: Mount): boolean =>
     Boolean(mount.source) && !isOriginal(mounts, mount) && !(topology.secondRegion && mount.type === 'bind')
@@ -52,7 +53,10 @@ export async function checkHosts(definition: Definition, dockerAt: DockerAt): Pr
     for (const mount of outline.services.get(service)!.volumes) {
       const [host, Source = ''] = [hostOfSite(topology, runsWith ?? site), mount.source]
       const isCopied = !isOriginal(definition.mounts, mount)
-      if (host === undefined || (isCopied && (isWithin(dirname(outline.files[0]!.path), Source) || existsSync(Source))))
+      if (
+        host === undefined ||
+        (isCopied && (isWithinPath(dirname(outline.files[0]!.path), Source) || existsSync(Source)))
+      )
         continue
       const refuse = (message: string): never => {
         throw new RunbookInvalid([outline.describe(service, ['volumes'], `${message}, or remove the mount.`)])

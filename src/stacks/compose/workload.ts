@@ -13,6 +13,7 @@ import { didYouMean } from '#util/did-you-mean.ts'
 import { messageOf } from '#util/errors.ts'
 import type { SourceFile } from '#stacks/plugin.ts'
 import { mapStrings } from '#util/json-strings.ts'
+import { statedPorts } from './compose-model.ts'
 import { findNamedServices } from './database/apps.ts'
 import { findReplicationSource, primaryAmong } from './database/roles.ts'
 import { httpDriverOf } from './http-workload.ts'
@@ -338,15 +339,27 @@ function capabilitiesOf(
   return { workloads: [...new Set(['set', ...workload.workloads] as const)], consistencyLevels: workload.consistency }
 }
 
+/**
+ * The URLs of the workload's requests. A second region needs the app's address before firedrill has found any request,
+ * and then takes the first port that an app publishes.
+ */
+function urlsOf({ settings, outline }: Context, driver: DriverSettings): readonly URL[] {
+  if (settings.workload === undefined && settings['second-region'].active) {
+    const apps = [...outline.services].filter(
+      ([name, service]) => 'ports' in service && !(name in settings.dependencies),
+    )
+    return apps.slice(0, 1).map(([name, service]) => new URL(`http://${name}:${statedPorts(service)[0]}`))
+  }
+  const login = 'login' in driver ? (driver.login ?? []) : []
+  return [...Object.values(requestsOf(driver)).flat(), ...login].map(({ url }) => new URL(splitUrl(url)[0]))
+}
+
 function findEntryPoints(context: Context, regions: readonly Region[]): Pick<ComposeTopology, 'entryPoints'> {
   const hosts: Record<Region, string> = {}
   const ports = new Set<number>()
   for (const region of regions) {
-    const driver = driverFor(context, region)
-    if (driver.kind !== 'http') return {}
-    const urls = [...Object.values(requestsOf(driver)).flat(), ...(driver.login ?? [])].map(
-      ({ url }) => new URL(splitUrl(url)[0]),
-    )
+    const urls = urlsOf(context, driverFor(context, region))
+    if (urls.length === 0) return {}
     const { origin, protocol, hostname, port } = urls[0]!
     if (protocol !== 'http:' || urls.some((url) => url.origin !== origin)) return {}
     const local = findInstances(context.outline, context.instances, hostname).find(({ site }) => site === region)
@@ -378,10 +391,10 @@ function describeRequests(driver: DriverSettings): Pick<ComposeTopology, 'reques
   return requests.length === 0 ? {} : { requests }
 }
 
-function findAppOrigin({ outline, instances }: Context, driver: DriverSettings): Pick<ComposeTopology, 'appOrigin'> {
-  const [request] = Object.values(requestsOf(driver)).flat()
-  if (request === undefined) return {}
-  const url = new URL(splitUrl(request.url)[0])
+function findAppOrigin(context: Context, driver: DriverSettings): Pick<ComposeTopology, 'appOrigin'> {
+  const { outline, instances } = context
+  const [url] = urlsOf(context, driver)
+  if (url === undefined) return {}
   const [instance] = findInstances(outline, instances, url.hostname)
   if (instance === undefined) return {}
   url.hostname = targetName(instance)

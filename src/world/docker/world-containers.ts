@@ -304,8 +304,12 @@ export async function findImageOf(
 
 /** See `Containers.storageOf`. */
 export function readStorage(container: Dockerode.ContainerInspectInfo) {
-  const mounts = container.Mounts.filter(({ RW, Type }) => RW && Type !== 'tmpfs')
-  return { mounts: mounts.map(({ Destination }) => Destination), createdMs: Date.parse(firstCreationOf(container)) }
+  const mounts = container.Mounts.filter(({ Type }) => Type !== 'tmpfs').map((mount) => ({
+    path: mount.Destination,
+    volume: mount.Name ?? '',
+    isWritable: mount.RW,
+  }))
+  return { mounts, createdMs: Date.parse(firstCreationOf(container)) }
 }
 
 /** See `Containers.declarationsOf`. */

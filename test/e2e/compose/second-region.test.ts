@@ -24,6 +24,6 @@ void test('an app fails over to its pilot light, and the failback loses neither 
   assert.equal(journal.rules.find(({ id }) => id === 'copy-rpo')!.status, 'pass')
   // The home page, the setup's note, and a note that was written in each region.
   assert.match(resultOf(journal, 'pages-survive').reason, /^all 4 compared pages still work/)
-  const verified = journal.state!.rows.filter(({ status }) => status === 'verified').map(({ location }) => location)
-  assert.deepEqual(verified, ['db', 'app:/tmp/attachments'])
+  const verified = journal.state!.rows.filter(({ state }) => state === 'verified').map(({ location }) => location)
+  assert.deepEqual(verified, ['db', 'app:/static', 'app:/tmp/attachments', 'app'])
 })

@@ -7,6 +7,7 @@ import {
   type ReportTable,
   type Section,
   serverHeading,
+  textOf,
   type Value,
 } from '../../content/content.ts'
 import type { DiagnosisSummary } from '../../content/diagnosis.ts'
@@ -23,7 +24,7 @@ export function statusView(status: Status, text: string = status): ComponentChil
 
 function cellView(value: Value): ComponentChild {
   if (typeof value !== 'object') return value
-  if ('status' in value) return statusView(value.status)
+  if ('status' in value) return statusView(value.status, textOf(value))
   if ('href' in value) return <a href={value.href}>{value.text}</a>
   const detail = 'detail' in value ? value.detail : value.why
   return [value.text, detail !== null && <small>{` ${detail}`}</small>]
@@ -85,8 +86,8 @@ function instructionsView({ code, cautions, docs }: Instructions): ComponentChil
   )
 }
 
-export function fixView({ text, instructions, isCommand }: Fix): ComponentChild {
-  return [<p>{isCommand ? <code>{text}</code> : proseView(text)}</p>, instructions && instructionsView(instructions)]
+export function fixView({ text, instructions }: Fix): ComponentChild {
+  return [<p>{proseView(text)}</p>, instructions && instructionsView(instructions)]
 }
 
 function factView({ label, text, level, isCommand, file, lines }: Fact): ComponentChild {

@@ -142,6 +142,7 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
   return (
     <>
       {leadView(leadOf(journal), journal.verdict)}
+      {sections.filter(({ id }) => id === 'app-state').map(sectionCard)}
       <div class="beside">
         <div class="stack answers">
           <section class="card timeline">{timelineView(timeline, timeline.opening)}</section>
@@ -159,7 +160,7 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
       {notesView(journal, timeline)}
       {sectionCard(gapsSection(whole))}
       {remarksView(journal, objectiveSourceFacts(journal.objectiveSources))}
-      {sections.filter(({ id, isInSummary }) => isInSummary && id !== 'reveal').map(sectionCard)}
+      {sections.filter(({ id, isInSummary }) => isInSummary && !['reveal', 'app-state'].includes(id)).map(sectionCard)}
       {logs}
       {detailsView(report, sections)}
     </>

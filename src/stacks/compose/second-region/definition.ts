@@ -3,6 +3,7 @@ import { databaseOf } from '#databases/registry.ts'
 import { memberUrl, parseDatabaseUrl } from '#databases/url.ts'
 import { checkLayout, type Problem, RunbookInvalid } from '#stacks/plugin.ts'
 import type { ClientSettings } from '#schema/load/driver.ts'
+import { acceptedPathsOf } from '#schema/topology/accept.ts'
 import { areasOf, type Layout, mapSites } from '#schema/topology/layout.ts'
 import {
   maxDataAgeMs,
@@ -13,6 +14,7 @@ import {
   twinOf,
 } from '#schema/topology/second-region.ts'
 import { type Area, areaName } from '#schema/topology/sites.ts'
+import { isWithinPath } from '#util/paths.ts'
 import type { Outline } from '../outline.ts'
 import type { ComposeTopology, Instance, ManagedStore } from '../topology.ts'
 import { generateSecondRegion, listTwinned, type RegionPlan } from './generate.ts'
@@ -133,6 +135,14 @@ function clientsOf({ clients, settings }: Definition, layout: Layout, database: 
   }))
 }
 
+/** A copy leaves out the accepted paths within it, such as the files of a running database. */
+function copiesOf({ settings }: Definition): SecondRegion['copies'] {
+  return settings['second-region'].copy.map((copy) => {
+    const inner = acceptedPathsOf(settings.accept, copy.service).filter((path) => isWithinPath(copy.path, path))
+    return { ...copy, skipped: inner.filter((path) => path !== copy.path) }
+  })
+}
+
 /** @throws RunbookInvalid if the stack can have no second region */
 export function withSecondRegion(definition: Definition): Definition {
   const { topology, settings } = definition
@@ -140,7 +150,7 @@ export function withSecondRegion(definition: Definition): Definition {
   const secondRegion: SecondRegion = {
     pattern: stated.pattern,
     replicated: checkSecondRegion(definition).map(({ service }) => service),
-    copies: stated.copy,
+    copies: copiesOf(definition),
     intervalMs: stated.interval,
     firstRegionOnly: stated['first-region-only'],
   }

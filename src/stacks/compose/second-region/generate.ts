@@ -106,14 +106,17 @@ interface Copy {
   /** The services with the volumes, in region a and in region b. */
   readonly lenders: readonly [string, string]
   readonly paths: readonly string[]
+  /** The paths within `paths` that are left out. */
+  readonly skipped?: readonly string[]
   readonly intervalMs: number
   /** Set if the standby has files of its own, which a copy must not delete. */
   readonly isMerged?: boolean
 }
 
-function copiers({ lenders, paths, intervalMs, isMerged }: Copy): Services {
+function copiers({ lenders, paths, skipped = [], intervalMs, isMerged }: Copy): Services {
   const environment = {
     PATHS: paths.join('\n'),
+    SKIPPED: skipped.join('\n'),
     INTERVAL: intervalMs / 1000,
     OPTIONS: isMerged ? '--update' : '--delete-delay',
   }
@@ -194,6 +197,7 @@ export function generateSecondRegion(project: ComposeProject, plan: RegionPlan):
   for (const [service, own] of Map.groupBy(plan.copies, (copy) => copy.service)) {
     const copy = {
       paths: own.map(({ path }) => path),
+      skipped: own.flatMap(({ skipped = [] }) => skipped),
       intervalMs: plan.intervalMs,
       isMerged: plan.pattern === 'one-writer',
     }

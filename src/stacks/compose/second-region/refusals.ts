@@ -3,9 +3,9 @@ import { databaseOf } from '#databases/registry.ts'
 import { RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
 import { twinOf } from '#schema/topology/second-region.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
+import { isWithinPath } from '#util/paths.ts'
 import { networkOwner } from '../compose-model.ts'
 import { isRequired } from '../database/roles.ts'
-import { isWithin } from '../host-files.ts'
 import type { Outline } from '../outline.ts'
 import { internetAccessOf } from '../permissions.ts'
 import { configurationOf } from '../recognize.ts'
@@ -41,12 +41,8 @@ function refuseLayout({ file, settings, topology }: AppDefinition): void {
   const others = { disks: settings.disks, dormant: settings.dormant[0], areas: Object.keys(settings.areas)[0] }
   for (const [name, value] of Object.entries(others))
     if (value !== undefined) reject(file, [name], 'a generated second region does not support this key. Remove it.')
-  if (topology.driver !== 'http')
-    reject(
-      file,
-      ['workload'],
-      'a second region needs a workload with a write request. Record one with "firedrill record".',
-    )
+  if (topology.entryPoints === undefined && topology.requests === undefined)
+    reject(file, ['workload'], 'a second region needs a workload of HTTP requests. Record one with "firedrill record".')
   if (Object.keys(topology.entryPoints?.hosts ?? {}).length === 0)
     reject(
       file,
@@ -113,7 +109,7 @@ function refuseUnknownNames({ file, outline, settings, topology }: AppDefinition
   for (const [index, { service, path: copied }] of copy.entries()) {
     const path = [key, 'copy', index]
     requireService(service, path)
-    const mounts = outline.services.get(service)!.volumes.filter(({ target }) => isWithin(target, copied))
+    const mounts = outline.services.get(service)!.volumes.filter(({ target }) => isWithinPath(target, copied))
     const [innermost] = mounts.toSorted((left, right) => right.target.length - left.target.length)
     if (innermost?.read_only === true)
       reject(
@@ -156,7 +152,7 @@ function chooseReplicated({ file, outline, settings, topology }: AppDefinition):
       reject(
         file,
         path,
-        `firedrill replicates only Postgres, MySQL, MariaDB and Redis, which need a "url" under "dependencies". Otherwise, ${name} starts empty, unless "copy" has its folder.`,
+        `firedrill replicates only Postgres, MySQL, MariaDB and Redis, which need a "url" under "dependencies". Otherwise, ${name} starts empty.`,
       )
     if (single.includes(name))
       reject(file, path, `${name} exists in the first region only. Remove one of the two entries.`)
@@ -182,7 +178,7 @@ function chooseReplicated({ file, outline, settings, topology }: AppDefinition):
       reject(
         file,
         path,
-        `the pattern backup has no dumps of ${name}. Choose another pattern, or list its folder under "copy" instead of "replicate".`,
+        `the pattern backup has no dumps of ${name}. Choose another pattern, or remove it from "replicate".`,
       )
     const index = copy.findIndex((instance) => instance.service === name)
     if (index !== -1)

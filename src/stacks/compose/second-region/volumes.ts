@@ -7,12 +7,14 @@ import { databaseOf } from '#databases/registry.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
 import { type CopiedPath, twinOf } from '#schema/topology/second-region.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { isWithinPath } from '#util/paths.ts'
 import type { ComposeProject } from '../compose-model.ts'
 import type { Definition } from '../definition.ts'
 import type { Images } from '../project.ts'
 import { withServerOptions } from './server-command.ts'
 
-const isWithin = (folder: string, path: string): boolean => `${path}/`.startsWith(folder.replace(/\/?$/, '/'))
+/** Marks the volumes that are added here. Unlike the user's own, they do not state that their files must persist. */
+export const addedVolumePrefix = 'firedrill-added-'
 
 /**
  * Finds the nearest folder that the image has. Docker fills a new volume with the image's files and owners, but root
@@ -35,7 +37,7 @@ async function findNearestFolder(docker: Dockerode, image: string, path: string)
   }
 }
 
-/** Returns the project with an anonymous volume wherever one is missing. @throws EnvironmentError */
+/** Returns the project with a volume wherever one is missing. @throws EnvironmentError */
 export async function withSharedVolumes(
   { topology, settings, outline, file }: Definition,
   images: Images,
@@ -50,7 +52,7 @@ export async function withSharedVolumes(
   for (const [index, { service, path }] of [...copies, ...dataFolders].entries()) {
     const image = images.services[service]!
     const mounted = [...project.services[service]!.volumes.map(({ target }) => target), ...image.volumes]
-    if (mounted.some((target) => isWithin(target, path))) continue
+    if (mounted.some((target) => isWithinPath(target, path))) continue
     const target = await findNearestFolder(docker, image.reference, path)
     // Add no volume if the image lacks the default data folder. The running database reports its real folder later.
     if (index >= copies.length && target !== path) continue
@@ -58,7 +60,11 @@ export async function withSharedVolumes(
       const message = `${path} is neither in a volume nor in a folder of the image. Correct the path, or mount a volume there.`
       throw new EnvironmentError(file.describe({ path: ['second-region', 'copy', index], message }))
     }
-    for (const name of [service, twinOf(service)]) project.services[name]!.volumes.push({ type: 'volume', target })
+    for (const name of [service, twinOf(service)]) {
+      const source = `${addedVolumePrefix}${index}-${name}`
+      project.volumes[source] = { driver_opts: {} }
+      project.services[name]!.volumes.push({ type: 'volume', source, target })
+    }
   }
   for (const service of replicated) {
     const url = parseDatabaseUrl(settings.dependencies[service]!.url!)

@@ -1,19 +1,38 @@
-// Pairs each service that no longer serves with its successor, and compares their files.
+// Pairs each service that no longer serves with its successor, and lists the parts that had to move with it.
+import { findScheme } from '#databases/registry.ts'
 import type { DrillRecord } from '#stacks/plugin.ts'
+import { clockFolder } from '#schema/faults/clock-skew.ts'
 import { hasTarget } from '#schema/journal/journal.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
-import { regionA, regionB, twinOf } from '#schema/topology/second-region.ts'
+import { acceptedPathsOf } from '#schema/topology/accept.ts'
+import { maxDataAgeMs, regionA, regionB, twinOf } from '#schema/topology/second-region.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { isWithinPath } from '#util/paths.ts'
 import { otherNames } from '../compose-model.ts'
 import { type Definition, reloadDefinition } from '../definition.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
+import { defaultPortOf } from '../recognize.ts'
 import { ReplicatedStore } from '../second-region/replicas.ts'
 import { readRegionState } from '../second-region/state.ts'
+import { addedVolumePrefix } from '../second-region/volumes.ts'
 import type { Instance } from '../topology.ts'
-import { compareFolders, keepOwnVolumes } from './folders.ts'
+import { compareFolders, type Folder } from './folders.ts'
 import { type Listing, listFiles } from './list-files.ts'
 
-/** The containers that currently serve the app, each with its file listing. A store has no listing. */
-export type Holders = ReadonlyMap<Instance, Listing | undefined>
+interface Mount {
+  readonly path: string
+  readonly place: NonNullable<StateItem['place']>
+  /** The volume's name, or the path on the host. Undefined for an anonymous volume. */
+  readonly source: string | undefined
+}
+
+/** The mounts of a container that serves the app, and its files. The files of a store are not listed. */
+interface Storage {
+  readonly mounts: readonly Mount[]
+  readonly listing?: Listing | undefined
+}
+
+export type Holders = ReadonlyMap<Instance, Storage>
 export type InventoryItem = StateItem & { readonly missingNames?: ReadonlySet<string> }
 
 /** The kinds of fault after which other containers serve instead of the target. */
@@ -47,13 +66,6 @@ async function findServing(world: ComposeWorld, record: DrillRecord): Promise<re
   })
 }
 
-export async function listHolders(world: ComposeWorld, record: DrillRecord): Promise<Holders> {
-  const entries = (await findServing(world, record)).map(
-    async (instance) => [instance, isStore(instance) ? undefined : await listFiles(world, instance)] as const,
-  )
-  return new Map(await Promise.all(entries))
-}
-
 type NamesOf = (instance: Instance) => readonly string[]
 
 /** The names by which other services reach each instance. */
@@ -82,58 +94,182 @@ function findSuccessor(lost: Instance, serving: readonly Instance[], namesOf: Na
   return { successor, name: namesOf(lost)[0]! }
 }
 
+/** The mounts whose contents can change: the writable ones, and those that a job fills. */
+async function listMounts(world: ComposeWorld, definition: Definition, instance: Instance): Promise<readonly Mount[]> {
+  const { outline, settings, topology } = definition
+  const volumesOf = ({ source }: Instance) => outline.services.get(source)!.volumes
+  const outputs = topology.instances
+    .filter(({ role }) => role === 'job')
+    .flatMap(volumesOf)
+    .flatMap(({ source, read_only: isReadOnly }) => (isReadOnly ? [] : (source ?? [])))
+  const { mounts } = await world.storageOf(instance)
+  return mounts.flatMap(({ path, volume, isWritable }): Mount | [] => {
+    const { source, type } = volumesOf(instance).find(({ target }) => target === path) ?? {}
+    if (path === clockFolder) return []
+    if (volume.includes(addedVolumePrefix)) return { path, source, place: 'container' }
+    if (settings.outside.includes(source!)) return { path, source, place: 'shared' }
+    if (isWritable) return { path, source, place: type === 'bind' ? 'bind' : 'volume' }
+    return outputs.includes(source!) ? { path, source, place: 'output' } : []
+  })
+}
+
+const pathsOf = (mounts: readonly Mount[]): readonly string[] => mounts.map(({ path }) => path)
+
+export async function listHolders(world: ComposeWorld, record: DrillRecord): Promise<Holders> {
+  const definition = await reloadDefinition(world.topology)
+  const entries = (await findServing(world, record)).map(async (instance) => {
+    const mounts = await listMounts(world, definition, instance)
+    const listing = isStore(instance) ? undefined : await listFiles(world, instance, pathsOf(mounts))
+    return [instance, { mounts, listing }] as const
+  })
+  return new Map(await Promise.all(entries))
+}
+
+/** @throws EnvironmentError if a running service lacks a path that the topology accepts */
+export async function requireAcceptedPaths(world: ComposeWorld): Promise<void> {
+  const { file, settings, topology } = await reloadDefinition(world.topology)
+  const { accept } = settings
+  for (const instance of topology.instances.filter(({ isDormant, role }) => !isDormant && role !== 'job'))
+    for (const path of acceptedPathsOf(accept, instance.source)) {
+      const { exitCode } = await world.execWithTools(instance, ['test', '-e', `/proc/1/root${path}`])
+      if (exitCode === 0) continue
+      const index = accept!.parts.indexOf(`${instance.source}:${path}`)
+      const message = `${instance.source} has no ${path}. Correct the path, or create it in "setup".`
+      throw new EnvironmentError(file.describe({ path: ['accept', 'parts', index], message }))
+    }
+}
+
+/** A service that no longer serves, or whose disk was destroyed. The latter is its own successor. */
+interface Displaced extends Storage {
+  readonly name: string
+  readonly holder: Instance
+  readonly successor: Instance | undefined
+  /** The paths that the topology copies or accepts. */
+  readonly stated: readonly string[]
+}
+
+interface Scene {
+  readonly world: ComposeWorld
+  readonly definition: Definition
+  readonly displaced: readonly Displaced[]
+  readonly signal: AbortSignal
+}
+
+const itemOf = ({ name, holder, successor }: Displaced, kind: StateItem['kind']): StateItem => ({
+  kind,
+  service: name,
+  holder: holder.service,
+  successor: successor?.service ?? null,
+})
+
+/** Whether a service is a well-known server, such as memcached or Elasticsearch, even if firedrill has no driver for it. */
+function isKnownServer({ outline }: Definition, { name, holder }: Displaced): boolean {
+  return defaultPortOf(name, outline.services.get(holder.source)!) !== undefined
+}
+
 /**
  * Lists the unlogged tables whose rows the successor lacks. A dump includes those rows, so the pattern `backup` loses
  * them only in a failback, which uses a replica.
  */
-async function listUnloggedTables(
-  world: ComposeWorld,
-  definition: Definition,
-  { name, successor: { site } }: Readonly<{ name: string; successor: Instance }>,
-  signal: AbortSignal,
-): Promise<readonly string[]> {
+async function listUnloggedTables({ world, definition, signal }: Scene, { name, successor }: Displaced) {
   const { replicated = [], pattern } = world.topology.secondRegion ?? {}
-  if (!replicated.includes(name) || (pattern === 'backup' && site === regionB)) return []
-  return new ReplicatedStore(world, definition, name, signal).listUnloggedTables(site!)
+  if (!successor || !replicated.includes(name) || (pattern === 'backup' && successor.site === regionB)) return []
+  return new ReplicatedStore(world, definition, name, signal).listUnloggedTables(successor.site!)
 }
 
-/** Compares each lost service with its successor. A service whose disk was destroyed is its own successor. */
+async function describeStore(scene: Scene, store: Displaced): Promise<readonly StateItem[]> {
+  const { name, holder } = store
+  const { secondRegion, dependencies = [] } = scene.world.topology
+  const isPrimary = dependencies.some((other) => other.isPrimary && other.service === holder.service)
+  const isDatabase = secondRegion ? secondRegion.replicated[0] === name : holder.role === 'replica' || isPrimary
+  if (!isDatabase && secondRegion === undefined && coordinators.has(holder.product)) return []
+  const { optional, url } = scene.definition.settings.dependencies[name] ?? {}
+  const { service, replication } = findScheme(holder.product)?.database ?? {}
+  const transfer = secondRegion?.pattern === 'backup' ? replication?.dumps : replication
+  const item: StateItem = {
+    ...itemOf(store, 'store'),
+    product: holder.product,
+    isDatabase,
+    isOptionalCache: optional === true && (holder.product === undefined || service?.purpose === 'cache'),
+    isReplicable: url !== undefined && transfer !== undefined,
+  }
+  const tables = await listUnloggedTables(scene, store)
+  return [item, ...tables.map((path) => ({ ...itemOf(store, 'table'), path }))]
+}
+
+/**
+ * Whether a service reports this mount. Of the services that share a volume, that is a store, or else one for which
+ * the topology names a path there, or else the first that can write to it. A plan then names each volume once.
+ */
+function isOwner({ displaced }: Scene, { name }: Displaced, { source }: Mount): boolean {
+  const users = displaced.flatMap((user) =>
+    user.mounts.filter((mount) => source !== undefined && mount.source === source).map((mount) => ({ user, mount })),
+  )
+  const owner =
+    users.find(({ user }) => isStore(user.holder)) ??
+    users.find(({ user, mount }) => user.stated.some((path) => isWithinPath(mount.path, path))) ??
+    users.find(({ mount }) => mount.place !== 'output') ??
+    users[0]
+  return owner === undefined || owner.user.name === name
+}
+
+async function describeFiles(scene: Scene, service: Displaced, successor: Instance): Promise<readonly InventoryItem[]> {
+  const { world, definition } = scene
+  const { listing: before, mounts, stated } = service
+  const { secondRegion } = world.topology
+  const volumes = mounts.filter(({ place }) => place !== 'container')
+  const declared = [...new Set([...pathsOf(volumes), ...stated])]
+  const after = await listFiles(world, successor, pathsOf(mounts))
+  const copiedWithinMs = secondRegion === undefined ? 0 : maxDataAgeMs(secondRegion)
+  const folders: readonly Folder[] =
+    before && after
+      ? compareFolders({ before, after, copiedWithinMs }, declared)
+      : declared.map((path) => ({ path, missingNames: new Set() }))
+  const isServer = isKnownServer(definition, service) || service.name in definition.settings.dependencies
+  const innermostFirst = volumes.toSorted((left, right) => right.path.length - left.path.length)
+  return folders.flatMap((folder) => {
+    const { path, files, databases = [] } = folder
+    const mount = innermostFirst.find((volume) => isWithinPath(volume.path, path))
+    const isRemainder = !stated.includes(path) && stated.some((inner) => isWithinPath(path, inner))
+    if (isRemainder && files?.total === 0) return []
+    if (mount !== undefined && !stated.includes(path) && !isOwner(scene, service, mount)) return []
+    return {
+      ...itemOf(service, 'files'),
+      ...folder,
+      place: mount?.place ?? 'container',
+      // All files of a database server must be from the same moment, and not only those that it has open.
+      databases: isServer && databases.length > 0 ? [path] : databases,
+      examples: folder.examples?.map((example) => world.redact(example)),
+    }
+  })
+}
+
+/** Lists the parts of each service that has been displaced since `before`. */
 export async function compareHolders(
   world: ComposeWorld,
   record: DrillRecord,
   before: Holders,
   signal: AbortSignal,
 ): Promise<readonly InventoryItem[]> {
-  const { secondRegion, dependencies = [] } = world.topology
+  const { secondRegion } = world.topology
   const [serving, definition] = await Promise.all([findServing(world, record), reloadDefinition(world.topology)])
   const namesOf = namesIn(definition)
   const hasLostDisk = ({ service }: Instance): boolean =>
     record.faults.some((fault) => fault.kind === 'disk-loss' && hasTarget(fault, service))
-  const moved = [...before].filter(([holder]) => !serving.includes(holder) || hasLostDisk(holder))
-  const usersOfVolumes = moved.map(([holder]) => ({
-    volumes: definition.outline.services.get(holder.source)!.volumes.filter((mount) => mount.read_only !== true),
-    copies: secondRegion?.copies.flatMap(({ service, path }) => (namesOf(holder).includes(service) ? path : [])) ?? [],
-  }))
-  const items = moved.map(async ([holder, listing], index): Promise<readonly InventoryItem[]> => {
-    const { successor, name } = findSuccessor(holder, serving.includes(holder) ? [holder] : serving, namesOf)
-    const common = { service: name, holder: holder.service, successor: successor?.service ?? null }
-    if (listing === undefined) {
-      const isPrimary = dependencies.some((store) => store.isPrimary && store.service === holder.service)
-      const isDatabase = secondRegion ? secondRegion.replicated[0] === name : holder.role === 'replica' || isPrimary
-      if (!isDatabase && secondRegion === undefined && coordinators.has(holder.product)) return []
-      const [path] = (await world.storageOf(holder)).mounts
-      const tables = successor ? await listUnloggedTables(world, definition, { name, successor }, signal) : []
-      const store: InventoryItem = { ...common, kind: 'store', product: holder.product, path, isDatabase }
-      return tables.length === 0 ? [store] : [store, { ...common, kind: 'tables', path: tables.join(',') }]
-    }
-    const after = successor && (await listFiles(world, successor))
-    const own = keepOwnVolumes(listing, usersOfVolumes, usersOfVolumes[index]!)
-    const folders = compareFolders(own, after, usersOfVolumes[index]!.copies).map((folder) => ({
-      ...common,
-      ...folder,
-    }))
-    if (!listing.isComplete && folders.length === 0) return [{ ...common, kind: 'files', path: '/' }]
-    return successor === undefined ? [{ ...common, kind: 'service' }, ...folders] : folders
+  const displaced = [...before]
+    .filter(([holder]) => !serving.includes(holder) || hasLostDisk(holder))
+    .map(([holder, storage]): Displaced => {
+      const { successor, name } = findSuccessor(holder, serving.includes(holder) ? [holder] : serving, namesOf)
+      const copies = secondRegion?.copies.filter(({ service }) => service === name) ?? []
+      const stated = [...copies.map(({ path }) => path), ...acceptedPathsOf(definition.settings.accept, name)]
+      return { ...storage, name, holder, successor, stated }
+    })
+  const scene = { world, definition, displaced, signal }
+  const items = displaced.map(async (service): Promise<readonly InventoryItem[]> => {
+    const { holder, successor, mounts } = service
+    if (isStore(holder) || (mounts.length === 0 && isKnownServer(definition, service)))
+      return describeStore(scene, service)
+    return [itemOf(service, 'service'), ...(successor ? await describeFiles(scene, service, successor) : [])]
   })
   return (await Promise.all(items)).flat()
 }

@@ -4,9 +4,11 @@ import type { ComposeWorld } from '../health.ts'
 
 export interface ListedFile {
   readonly modifiedMs: number
-  /** Equal contents have the same digest. For a large file, it is only the size. */
-  digest: string
-  hasKey: boolean
+  readonly bytes: number
+  /** Equal contents have the same digest. A large file has none. */
+  digest?: string
+  /** Set for an SQLite database, and for a file that a process has locked or is updating in place. */
+  database?: 'sqlite' | 'open'
 }
 
 export interface Listing {
@@ -18,60 +20,70 @@ export interface Listing {
   readonly files: ReadonlyMap<string, ListedFile>
   /** The image's own files and folders that are next to a written one. */
   readonly imagePaths: readonly string[]
-  readonly isComplete: boolean
+  /**
+   * For each mount with too many files, the time of the oldest one that is listed. The container's own layer counts as
+   * the mount `/`.
+   */
+  readonly cutoffsMs: ReadonlyMap<string, number>
 }
 
-const maxEntries = 20_000
+/** The limit for each mount. The newest files are listed, because they include those that the app has just written. */
+const maxFiles = 20_000
+const maxDigestBytes = 4 * 1024 * 1024
 const timeoutMs = 60_000
-const keyPattern = String.raw`PRIVATE KEY-----|(secret|key|salt|token|passw)[a-z_]*[^a-z0-9]{1,8}[^[:space:]"']{32}|^[a-z0-9+/=_-]{32,}$`
+/** Matches the `fdinfo` of a descriptor that holds a lock, or that has O_RDWR without O_APPEND; see proc(5). */
+const updatedInPlace = String.raw`^(lock:|flags:\s+[0-7]*[0145][0-7][0-7]2$)`
 
 /**
- * Lists the files whose ctime is later than the container's creation. Unlike `docker diff`, this also finds the files
- * in a snapshot's layer. On overlayfs, older folders are skipped, because they contain no newer files.
+ * In the container's layer, this lists the files whose ctime is later than the container's creation. Unlike `docker
+ * diff`, that also finds the files in a snapshot's layer. On overlayfs, older folders are skipped, because they contain
+ * no newer files.
  */
 const script = String.raw`
 cd /proc/1/root || exit 1
-since=$1 pattern=$2; shift 2
+since=$1; shift
 [ "$(stat -fc %T .)" = overlayfs ] && skip=-prune || skip=-true
-unwanted=(-name node_modules -o -name __pycache__ -o -name $'*\n*')
-mounts=("$@")
-written() {
-  find . -xdev -mindepth 1 \( "${'$'}{unwanted[@]}" \) -prune -o ! -newerct "@$since" $skip -printf "$old" -o -type f "$@"
-  for mount in "${'$'}{mounts[@]}"; do find ".$mount" -xdev \( "${'$'}{unwanted[@]}" \) -prune -o -type f "$@"; done
+format='%T@ %s %p\n'
+each() { cut -d' ' -f3- | xargs -rd'\n' "$@"; }
+report() {
+  sort -rn | head -n ${maxFiles} >/tmp/files
+  sed "s/^/file /" /tmp/files
+  sed -n "${maxFiles}s/ .*//p" /tmp/files | while read -r time; do echo "cutoff $time .$1"; done
+  awk '$2 < ${maxDigestBytes}' /tmp/files | each sha1sum | sed 's/^\(.\{16\}\)[^ ]* */digest \1 /'
+  each head -vc15 </tmp/files | grep -aB1 '^SQLite format 3' | sed -n 's/^==> \(.*\) <==$/sqlite \1/p'
 }
 date '+now %s.%N'
-old='image %p\n' written -printf 'file %T@ %s %p\n' | head -n ${maxEntries}
-old= written -size -4096k -print0 | head -zn ${maxEntries} | xargs -0r sha1sum | sed 's/^\(.\{16\}\)[^ ]* */digest \1 /'
-old= written -size -64k -print0 | head -zn ${maxEntries} | xargs -0r grep -lIiE -e "$pattern" | sed 's/^/key /'
+find . -xdev -mindepth 1 -name $'*\n*' -prune -o ! -newerct "@$since" $skip -fprintf /tmp/image 'image %p\n' \
+  -o -type f -printf "$format" | report /
+head -n ${maxFiles} /tmp/image
+for mount; do find ".$mount" -xdev -name $'*\n*' -prune -o -type f -printf "$format" | report "$mount"; done
+grep -lE '${updatedInPlace}' /proc/[0-9]*/fdinfo/* | sed s/fdinfo/fd/ | xargs -r readlink | sed 's/^/open ./'
 exit 0`
 
 export function parseListing(output: string): Omit<Listing, 'createdMs' | 'mounts'> {
   const files = new Map<string, ListedFile>()
   const imagePaths: string[] = []
-  let entries = 0
-  for (const [, kind, first = '', size = '', path = ''] of output.matchAll(
-    /^(\w+) (?:(\w\S*) )?(?:(\d+) )?\.(\/.*)$/gm,
-  )) {
+  const cutoffsMs = new Map<string, number>()
+  for (const [, kind, first = '', size, path = ''] of output.matchAll(/^(\w+) (?:(\w\S*) )?(?:(\d+) )?\.(\/.*)$/gm)) {
     const file = files.get(path)
     if (kind === 'image') imagePaths.push(path)
-    if (kind === 'file') files.set(path, { modifiedMs: 1000 * Number(first), digest: size, hasKey: false })
-    if (kind === 'image' || kind === 'file') entries += 1
-    if (kind === 'digest' && file) file.digest = first
-    if (kind === 'key' && file) file.hasKey = true
+    if (kind === 'cutoff') cutoffsMs.set(path, 1000 * Number(first))
+    if (kind === 'file') files.set(path, { modifiedMs: 1000 * Number(first), bytes: Number(size) })
+    if (file === undefined) continue
+    if (kind === 'digest') file.digest = first
+    if (kind === 'sqlite' || kind === 'open') file.database ??= kind
   }
-  return {
-    listedMs: 1000 * Number(/^now (\S+)/.exec(output)?.[1]),
-    files,
-    imagePaths,
-    isComplete: entries < maxEntries,
-  }
+  return { listedMs: 1000 * Number(/^now (\S+)/.exec(output)?.[1]), files, imagePaths, cutoffsMs }
 }
 
-/** Lists a container's files. If that fails, the listing is empty and marked as incomplete. */
-export async function listFiles(world: ComposeWorld, target: Target): Promise<Listing> {
-  const { mounts, createdMs } = await world.storageOf(target)
-  const argv = ['bash', '-c', script, 'bash', String(createdMs / 1000), keyPattern, ...mounts]
+/** Returns undefined if the files cannot be listed, which leaves them unverified. */
+export async function listFiles(
+  world: ComposeWorld,
+  target: Target,
+  mounts: readonly string[],
+): Promise<Listing | undefined> {
+  const { createdMs } = await world.storageOf(target)
+  const argv = ['bash', '-c', script, 'bash', String(createdMs / 1000), ...mounts]
   const result = await world.execWithTools(target, argv, timeoutMs).catch(() => null)
-  const listing = parseListing(result?.stdout ?? '')
-  return { ...listing, mounts, createdMs, isComplete: listing.isComplete && result?.exitCode === 0 }
+  return result?.exitCode === 0 ? { ...parseListing(result.stdout), createdMs, mounts } : undefined
 }

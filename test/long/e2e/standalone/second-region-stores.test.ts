@@ -112,7 +112,11 @@ async function drillCelery(context: TestContext, secondRegion: object) {
   const { services } = parse(read(folder, 'compose.yaml'), { merge: true })
   for (const service of Object.values<{ build: string }>(services)) service.build = join(folder, service.build)
   services.spare = { ...services.broker }
-  const topology = { ...parse(read(folder, 'topology.yaml')), 'second-region': secondRegion }
+  const topology = {
+    ...parse(read(folder, 'topology.yaml')),
+    'second-region': secondRegion,
+    accept: { parts: ['spare'] },
+  }
   topology.dependencies.broker = { url: 'redis://broker' }
   const result = await drill(context, 'region-loss', services, topology, {
     '.env': `${read(folder, '.env')}\nACKS_LATE=yes`,
@@ -131,7 +135,7 @@ void test('Celery loses exactly its queued jobs without a replica of its broker'
   assert.ok(size > 5)
   assert.equal(journal.verdict, 'fail')
   assert.partialDeepStrictEqual(resultOf(journal, 'effect').reason.split('; '), [`${size} were lost`])
-  assert.match(summary, /replicate: \[broker\]/)
+  assert.match(summary, /replicate:\n {4}- broker$/m)
 })
 
 void test('Celery passes with that replica, and without a service that it does not need', async (context) => {
@@ -149,6 +153,5 @@ void test('Celery passes with that replica, and without a service that it does n
 void test('Celery fails if its broker is in the first region only, and the summary names it', async (context) => {
   const { journal, summary } = await drillCelery(context, { 'first-region-only': ['broker', 'spare'] })
   assert.equal(journal.verdict, 'fail')
-  assert.match(resultOf(journal, 'pages-survive').reason, /The traffic shows that app and worker used broker$/)
-  assert.match(summary, /Run broker in every region/)
+  assert.match(summary, /broker is lost: app and worker used it, and nothing replaces it/)
 })

@@ -14,8 +14,8 @@ test('an app with copied files fails over and back, as on one host', async () =>
   const journal = await loseRegion()
   assert.equal(describeProblems(journal), '')
   assert.equal(journal.verdict, 'pass')
-  const verified = journal.state!.rows.filter(({ status }) => status === 'verified').map(({ location }) => location)
-  assert.deepEqual(verified, ['db', 'app:/tmp/attachments'])
+  const verified = journal.state!.rows.filter(({ state }) => state === 'verified').map(({ location }) => location)
+  assert.deepEqual(verified, ['db', 'app:/static', 'app:/tmp/attachments', 'app'])
 })
 
 test('without the copy, it fails for its files, as on one host', async () => {

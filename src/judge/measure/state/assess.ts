@@ -1,0 +1,145 @@
+// Decides from a part's own files, traffic and settings whether it reached its successor in one move.
+import { hasTarget } from '#schema/journal/journal.ts'
+import type { PartState } from '#schema/journal/state.ts'
+import { type FileCounts, type StateItem } from '#schema/record/app-state.ts'
+import { loadClients } from '#schema/record/traffic.ts'
+import { acceptedPathsOf } from '#schema/topology/accept.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { formatCount, formatList, wasOrWere } from '#schema/values.ts'
+import { isWithinPath } from '#util/paths.ts'
+import { quoteOutput } from '#util/quoted-output.ts'
+import type { History } from '../history/history.ts'
+import type { DrillRecord } from '../record.ts'
+import { edgesOf } from '../services/dependencies.ts'
+
+export interface Assessment {
+  /** A part is `incidental` if its loss counts only with further evidence, such as a broken page. */
+  readonly state: PartState | 'incidental'
+  /** A clause, such as `3 of 3 files stayed behind`. */
+  readonly evidence: string
+}
+
+const verified = (evidence: string): Assessment => ({ state: 'verified', evidence })
+const lost = (evidence: string): Assessment => ({ state: 'lost', evidence })
+const unverified = (evidence: string): Assessment => ({ state: 'unverified', evidence })
+
+const disposableName =
+  /(^|[/._-])(logs?|(op)?caches?|te?mp|npm|node_modules|__pycache__|pid|lock)$|^(\/var)?\/(log|cache|run)(\/|$)/i
+
+/** Whether a part's name suggests that nobody needs its data. That only chooses a suggestion, and never a state. */
+export const isDisposable = ({ service, path }: StateItem): boolean => disposableName.test(path ?? service)
+
+/** Whether the generated second region copies these files. */
+export function isCopied({ service, path = '' }: StateItem, { secondRegion }: Topology): boolean {
+  const isWithin = (folder: string): boolean => isWithinPath(folder, path)
+  const copies = secondRegion?.copies ?? []
+  return copies.some((copy) => copy.service === service && isWithin(copy.path) && !copy.skipped?.some(isWithin))
+}
+
+function isAccepted({ kind, service, path }: StateItem, { accept }: Topology): boolean {
+  if (kind === 'files') return acceptedPathsOf(accept, service).some((accepted) => isWithinPath(accepted, path!))
+  return (kind === 'table' ? accept?.tables.includes(path!) : accept?.parts.includes(service)) ?? false
+}
+
+/** The services that have got an answer from a container. */
+function findCallers({ evidence }: DrillRecord, holder: string): readonly string[] {
+  const callers = edgesOf(evidence.traffic ?? [])
+    .filter(({ caller, callee, replies }) => callee === holder && caller !== loadClients && replies.some(Boolean))
+    .map(({ caller }) => caller)
+  return [...new Set(callers)]
+}
+
+function assessAbsent({ holder }: StateItem, record: DrillRecord): Assessment {
+  const callers = findCallers(record, holder)
+  const evidence =
+    callers.length === 0 ? 'nothing replaces it' : `${formatList(callers)} used it, and nothing replaces it`
+  // If a fault names the container itself, its absence is the fault, and other rules judge its return.
+  const isTarget = record.faults.some((fault) => fault.kind.startsWith('container-') && hasTarget(fault, holder))
+  return isTarget ? { state: 'incidental', evidence } : lost(evidence)
+}
+
+function assessDatabase({ stack, lost: lostWrites, lostMarkers }: History): Assessment {
+  if (lostMarkers.length > 0) return lost('writes from before the load are missing')
+  if (stack.isAvailabilityOnly) return unverified('the workload has no write to look up')
+  if (lostWrites === null) return unverified('the writes could not be looked up')
+  const { length } = lostWrites
+  return verified(
+    length === 0 ? 'it has every acknowledged write' : `it has all but ${formatCount(length, 'acknowledged write')}`,
+  )
+}
+
+function assessStore({ service, holder, successor }: StateItem, record: DrillRecord): Assessment {
+  const plan = record.runbook.topology.secondRegion
+  if (plan === undefined) return unverified(`nothing shows that ${successor} has its data`)
+  // A generated region promotes only a replica that has received a test write.
+  if (plan.replicated.includes(service))
+    return verified(
+      plan.pattern === 'backup' ? 'its dump was loaded' : 'its replica received a test write, and was promoted',
+    )
+  if (plan.copies.some((copy) => copy.service === service))
+    return unverified('a copy of the files of a running store may be incomplete or corrupt')
+  const callers = findCallers(record, holder)
+  if (callers.length === 0) return unverified('its successor starts empty, and no service used it in the drill')
+  return lost(`${formatList(callers)} used it, and its successor starts empty`)
+}
+
+function describeFiles(count: number, { total, isPartial }: FileCounts): string {
+  return isPartial ? `${count} of its newest ${total} files` : `${count} of ${formatCount(total, 'file')}`
+}
+
+function describeLoss({ path, examples = [] }: StateItem, files: FileCounts): string {
+  const { missing, different } = files
+  const clauses: string[] = []
+  if (missing > 0) clauses.push(`${describeFiles(missing, files)} stayed behind`)
+  if (different > 0)
+    clauses.push(`${describeFiles(different, files)} ${wasOrWere(different)} written anew with other content`)
+  const inner = examples.filter((example) => example !== path).map((example) => quoteOutput(example))
+  return clauses.join(', and ') + (inner.length === 0 ? '' : `, such as ${formatList(inner)}`)
+}
+
+/**
+ * The exit status of rsync has verified each file of a copy. The successor may have changed or deleted some since then,
+ * so its files only have to show that it uses the copy.
+ */
+function assessCopy(item: StateItem, files: FileCounts): Assessment {
+  const { databases = [] } = item
+  if (databases.length > 0)
+    return unverified(`a copy of the running database in ${formatList(databases)} may be corrupt`)
+  if (files.overdue > files.arrived + files.preexisting) return lost(`it was copied, but ${describeLoss(item, files)}`)
+  if (files.total === 0) return verified('the copy ran, but there were no files')
+  return verified(`${describeFiles(files.total - files.missing, files)} arrived; those after the last copy are lost`)
+}
+
+function assessFiles(item: StateItem, { runbook: { topology, objectives } }: DrillRecord): Assessment {
+  const { place, files } = item
+  if (place === 'shared') return verified('both regions use the same volume')
+  if (files === undefined) return unverified('its files could not be listed')
+  if (isCopied(item, topology)) return assessCopy(item, files)
+  const lostCount = files.missing + files.different
+  // In a generated region, equal files only mean that both sides have written the same content.
+  const isTransferred = topology.secondRegion === undefined && files.arrived > 0
+  if (isTransferred && files.oldestLostMs <= (objectives.rpo ?? 0))
+    return verified(`${describeFiles(files.total - lostCount, files)} arrived`)
+  if (place === 'container') return { state: 'incidental', evidence: describeLoss(item, files) }
+  if (lostCount > 0) return lost(describeLoss(item, files))
+  if (place === 'output') return verified('a job writes the same files on both sides')
+  if (place === 'bind' && files.preexisting > 0 && files.arrived === 0)
+    return verified('both sides have these files of the project, and nothing was written there')
+  return unverified('the drill left no data there, and nothing shows that data would be transferred')
+}
+
+function assessTransfer(item: StateItem, history: History): Assessment {
+  const { kind, successor } = item
+  if (successor === null) return assessAbsent(item, history.record)
+  if (kind === 'service') return verified(`${successor} runs`)
+  if (kind === 'table') return lost('a replica has no rows of an unlogged table')
+  return kind === 'store' ? assessStore(item, history.record) : assessFiles(item, history.record)
+}
+
+export function assessItem(item: StateItem, history: History): Assessment {
+  if (item.isDatabase) return assessDatabase(history)
+  const { state, evidence } = assessTransfer(item, history)
+  if (state === 'verified') return { state, evidence }
+  if (isAccepted(item, history.record.runbook.topology)) return { state: 'accepted', evidence }
+  return item.isOptionalCache ? { state: 'accepted', evidence: 'it is an optional cache' } : { state, evidence }
+}

@@ -1,0 +1,70 @@
+// Gives each part of a stack one state, from all moves of a drill and from the symptoms that followed them.
+import { type PartState, partStates } from '#schema/journal/state.ts'
+import { locationOf, type StateItem } from '#schema/record/app-state.ts'
+import { formatCount } from '#schema/values.ts'
+import type { Drill } from '../measure.ts'
+import type { Assessment } from './assess.ts'
+import type { AssessedItem, Move } from './state.ts'
+
+export interface Part {
+  readonly location: string
+  readonly item: StateItem
+  readonly state: PartState
+  readonly evidence: string
+  /** Set if the app showed a symptom without this part, so that accepting its loss would not help. */
+  readonly isWanted: boolean
+}
+
+/** Why a part that stayed behind may matter, although no page names one of its files. */
+function findDoubt(item: AssessedItem, move: Move, { context: { record } }: Drill): string | undefined {
+  if (move.suspected.includes(item)) return 'the requests that failed may need it'
+  if (!move.leftBehind.includes(item)) return undefined
+  if (record.runbook.objectives.sessions !== undefined && move.loggedOut.length > 0) return 'the sessions may need it'
+  if (item.place === 'container' && record.evidence.appState!.isCutShort)
+    return 'the app answered too few requests to show whether a page needs it'
+  return undefined
+}
+
+function withSymptoms(item: AssessedItem, move: Move, drill: Drill): Assessment & Pick<Part, 'isWanted'> {
+  const { state, evidence } = item.assessment
+  if (move.needed.includes(item)) {
+    const { length } = move.broken.filter(({ namedFolders }) => namedFolders?.includes(locationOf(item)))
+    return { state: 'lost', evidence: `${evidence}; ${formatCount(length, 'page')} broke without it`, isWanted: true }
+  }
+  const hasStopped = drill.affectedServices.some(
+    (service) => service.name === item.successor && service.state === 'failed',
+  )
+  if (item.kind === 'service' && hasStopped)
+    return { state: 'lost', evidence: `${item.successor} runs, but did not recover`, isWanted: true }
+  const doubt = findDoubt(item, move, drill)
+  if (doubt === undefined) return { state, evidence, isWanted: false }
+  const isWanted = move.broken.length + move.loggedOut.length > 0
+  return { state: state === 'incidental' ? 'unverified' : state, evidence: `${evidence}; ${doubt}`, isWanted }
+}
+
+const kindOrder: readonly StateItem['kind'][] = ['store', 'table', 'files', 'service']
+
+/** Returns one part for each location, with its worst state in any move. The worst parts come first. */
+export function takeInventory(drill: Drill): readonly Part[] {
+  const parts = drill.moves.flatMap((move) =>
+    move.items.flatMap((item) => {
+      const { state, evidence, isWanted } = withSymptoms(item, move, drill)
+      const when = move.command === 'failback' && !item.isDatabase ? 'in the failback, ' : ''
+      return state === 'incidental'
+        ? []
+        : { location: locationOf(item), item, state, evidence: when + evidence, isWanted }
+    }),
+  )
+  const rankOf = ({ state, item }: Part): number =>
+    partStates.indexOf(state) * kindOrder.length + kindOrder.indexOf(item.kind)
+  const worstFirst = parts.toSorted((left, right) => rankOf(left) - rankOf(right))
+  return [...Map.groupBy(worstFirst, ({ location }) => location).values()].map(([worst]) => worst!)
+}
+
+/** The parts that keep a drill from passing until the topology says what becomes of them. */
+export function openPartsOf(parts: readonly Part[]): readonly Part[] {
+  // Other rules report a database that has lost its writes, and a successor that does not recover.
+  const isJudgedElsewhere = ({ item }: Part): boolean =>
+    item.isDatabase || (item.kind === 'service' && item.successor !== null)
+  return parts.filter((part) => ['lost', 'unverified'].includes(part.state) && !isJudgedElsewhere(part))
+}

@@ -1,0 +1,84 @@
+// Examples of the rule about the inventory. In most of them, every compared page still works.
+import type { DrillRecord } from '#judge/measure/record.ts'
+import type { FileCounts, StateItem } from '#schema/record/app-state.ts'
+import { nothingAccepted } from '#schema/topology/accept.ts'
+import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
+import { good, withEvidence, withObjectives, withoutWrites, withTopology } from './records.ts'
+import {
+  arrived,
+  carts,
+  compared,
+  copyingUploads,
+  database,
+  empty,
+  generated,
+  keys,
+  lost,
+  mail,
+  page,
+  photo,
+  store,
+  uploads,
+  usedByApp,
+} from './state.ts'
+
+export const accepting = (record: DrillRecord, ...parts: string[]): DrillRecord =>
+  withTopology(record, { accept: { ...nothingAccepted, parts } })
+
+export const moved = (...items: StateItem[]): DrillRecord => generated(compared([], [database, ...items]))
+const copied = (item: StateItem): DrillRecord => generated(compared([], [database, item]), copyingUploads)
+const uploadsWith = (files: Partial<FileCounts>, place = uploads.place): StateItem => ({
+  ...uploads,
+  place,
+  files: { ...empty, ...files },
+})
+const newestLost = uploadsWith({ ...arrived, total: 4, missing: 1, oldestLostMs: 3000 })
+const withCutCrawl = (record: DrillRecord): DrillRecord =>
+  withEvidence(record, { appState: { ...record.evidence.appState!, isCutShort: true } })
+
+export const partExamples: Examples = {
+  'parts-survive': [
+    doesNotApply('a drill without a move', good, 'no part was displaced'),
+    passes('only a database', moved(), '1 of 1 part was verified'),
+    isUnknown('a workload without a write', withoutWrites(accepting(moved(), 'db')), 'the workload has no write'),
+
+    fails('a volume that stays behind', moved(uploads), 'app:/data/uploads was lost'),
+    fails('a volume of logs', moved({ ...uploads, path: '/var/log' }), 'app:/var/log was lost'),
+    fails('a key that is generated anew', moved(uploadsWith({ total: 1, different: 1 })), 'was lost'),
+    fails('a job that generates another key', moved(uploadsWith({ total: 1, different: 1 }, 'output')), 'was lost'),
+    passes('a job that writes the same files', moved(uploadsWith(arrived, 'output')), '2 of 2 parts'),
+    isUnknown('an empty volume', moved(uploadsWith({})), 'nothing shows that app:/data/uploads would survive'),
+    isUnknown('a volume with the same placeholders', moved(uploadsWith(arrived)), 'nothing shows'),
+    isUnknown('a volume that could not be listed', moved({ ...uploads, files: undefined }), 'nothing shows'),
+    passes('a mounted folder of code', moved(uploadsWith({ total: 9, preexisting: 9 }, 'bind')), '2 of 2 parts'),
+    isUnknown('a mounted folder with a .gitkeep', moved(uploadsWith({ total: 1 }, 'bind')), 'nothing shows'),
+    passes('a volume outside the regions', moved(uploadsWith(lost, 'shared')), '2 of 2 parts'),
+
+    passes('a copy that lacks its newest file', copied(newestLost), '2 of 2 parts'),
+    fails('a copy that the successor lacks', copied(uploads), 'was lost'),
+    isUnknown('a copy of a running database', copied({ ...newestLost, databases: ['/data/uploads/db'] }), 'nothing'),
+    passes('a restore within the RPO', withObjectives(compared([], [newestLost]), { rpo: '5s' }), '1 of 1 part'),
+    fails('a restore beyond the RPO', withObjectives(compared([], [newestLost]), { rpo: '1s' }), 'was lost'),
+
+    passes('a key outside the volumes', moved(keys), '1 of 1 part'),
+    isUnknown('that key, and a broken page', generated(compared([page({ status: 500 })], [keys])), 'app:/etc/app.key'),
+    isUnknown('that key, and a crawl that was cut short', withCutCrawl(moved(keys)), 'app:/etc/app.key'),
+    fails(
+      'an upload outside the volumes that a page needs',
+      compared([photo], [uploadsWith(lost, 'container')]),
+      'lost',
+    ),
+
+    passes('an accepted volume', accepting(moved(uploads), 'app:/data'), 'accepts the loss of app:/data/uploads'),
+    fails('a volume of an accepted service', accepting(moved(uploads), 'app', 'app:/data/up'), 'was lost'),
+    fails('an accepted volume that a page needs', accepting(compared([photo], [uploads]), 'app:/data/uploads'), 'lost'),
+
+    fails('a store that the app uses', usedByApp(moved(store('cache')), 'cache'), 'cache was lost'),
+    isUnknown('a store that nothing used', moved(store('queue')), 'nothing shows that queue would survive'),
+    passes('an optional cache', usedByApp(moved({ ...store('kv'), isOptionalCache: true }), 'kv'), 'the loss of kv'),
+    passes('a replicated store', generated(compared([], [store('queue')]), { replicated: ['db', 'queue'] }), '1 of 1'),
+    fails('an unlogged table', moved(carts), 'db:carts was lost'),
+    fails('a service that nothing replaces', moved(mail), 'mail was lost'),
+    passes('an accepted service', accepting(moved(mail), 'mail'), 'accepts the loss of mail'),
+  ],
+}
