@@ -78,7 +78,7 @@ test('the table begins with the losses, and says if a folder had too many files'
     database,
     { ...uploads, files: { ...arrived, total: 4, missing: 1, oldestLostMs: 3000 } },
     { ...uploads, path: '/static', files: arrived },
-    { ...uploads, path: '/mail', files: { ...lost, isPartial: true }, examples: ['/mail/inbox'] },
+    { ...uploads, path: '/mail', files: { ...lost, isPartial: true }, examples: { missing: '/mail/inbox' } },
     store('redis'),
   ]
   const { rows } = measure(usedByApp(generated(compared([], items), copyingUploads), 'redis')).state!

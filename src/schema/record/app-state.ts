@@ -80,8 +80,11 @@ const stateItem = z.object({
   files: fileCounts.optional(),
   /** The paths within the folder that belong to a running database. */
   databases: z.array(z.string()).readonly().optional(),
-  /** The entries of the folder with the most lost files. They are redacted, but untrusted. */
-  examples: z.array(z.string()).readonly().optional(),
+  /**
+   * The folder's entry with the most missing files, and its oldest file with other content, which is often a key. They
+   * are redacted, but untrusted.
+   */
+  examples: z.object({ missing: z.string(), different: z.string() }).partial().optional(),
   /** The kind of a store, such as `redis`. */
   product: z.string().optional(),
   /** Set for the store in which the drill looks up its writes. */

@@ -5,7 +5,7 @@ import { type FileCounts, type StateItem } from '#schema/record/app-state.ts'
 import { loadClients } from '#schema/record/traffic.ts'
 import { acceptedPathsOf } from '#schema/topology/accept.ts'
 import type { Topology } from '#schema/topology/topology.ts'
-import { formatCount, formatList, wasOrWere } from '#schema/values.ts'
+import { formatCount, formatList } from '#schema/values.ts'
 import { isWithinPath } from '#util/paths.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
@@ -87,14 +87,15 @@ function describeFiles(count: number, { total, isPartial }: FileCounts): string 
   return isPartial ? `${count} of its newest ${total} files` : `${count} of ${formatCount(total, 'file')}`
 }
 
-function describeLoss({ path, examples = [] }: StateItem, files: FileCounts): string {
-  const { missing, different } = files
-  const clauses: string[] = []
-  if (missing > 0) clauses.push(`${describeFiles(missing, files)} stayed behind`)
-  if (different > 0)
-    clauses.push(`${describeFiles(different, files)} ${wasOrWere(different)} written anew with other content`)
-  const inner = examples.filter((example) => example !== path).map((example) => quoteOutput(example))
-  return clauses.join(', and ') + (inner.length === 0 ? '' : `, such as ${formatList(inner)}`)
+function describeLoss({ path, examples }: StateItem, files: FileCounts): string {
+  const predicates = { missing: 'stayed behind', different: 'had other content afterwards' }
+  const kinds = (['missing', 'different'] as const).filter((kind) => files[kind] > 0)
+  const clauses = kinds.map((kind) => {
+    const example = examples?.[kind] ?? path!
+    const clause = `${describeFiles(files[kind], files)} ${predicates[kind]}`
+    return example === path ? clause : `${clause}, such as ${quoteOutput(example)}`
+  })
+  return clauses.join(', and ')
 }
 
 /**

@@ -21,7 +21,7 @@ function listing(entries: readonly string[], more: Partial<Listing> = {}): Listi
 }
 
 const compare = (before: Listing, after: Listing, declared: readonly string[] = before.mounts) =>
-  compareFolders({ before, after, copiedWithinMs: 10 }, declared)
+  compareFolders({ before, after, copiedWithinMs: 10, redact: String }, declared)
 const summarize = (...args: Parameters<typeof compare>): string[] =>
   compare(...args).map(({ path, files }) => `${path} ${files!.missing + files!.different}/${files!.total}`)
 
@@ -62,7 +62,10 @@ test('a running database is its SQLite file, or the folder of its open files', (
 test('a file is not missing if the successor has too many newer ones to list it', () => {
   const before = listing(['/data/old', '/data/files/a', '/data/files/b'], { mounts: ['/data'] })
   const [folder] = compare(before, listing([], { cutoffsMs: new Map([['/data', 50]]) }))
-  assert.partialDeepStrictEqual(folder, { files: { total: 2, missing: 2, isPartial: true }, examples: ['/data/files'] })
+  assert.partialDeepStrictEqual(folder, {
+    files: { total: 2, missing: 2, isPartial: true },
+    examples: { missing: '/data/files' },
+  })
 })
 
 test('a page names a missing file by any part of its path, without the extension', () => {

@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import { unescape } from 'node:querystring'
 import type { FileCounts, StateItem } from '#schema/record/app-state.ts'
 import { isWithinPath } from '#util/paths.ts'
+import type { Redact } from '#util/secrets.ts'
 import type { Listing } from './list-files.ts'
 
 export interface Folder extends Pick<StateItem, 'files' | 'databases' | 'examples'> {
@@ -17,6 +18,7 @@ export interface Comparison {
   readonly after: Listing
   /** The time within which a copy should have brought a file to the successor. */
   readonly copiedWithinMs: number
+  readonly redact: Redact
 }
 
 /** The paths that Docker or the kernel provides. */
@@ -28,7 +30,6 @@ const sharedFolder = /^\/(etc|home|opt|usr|(var\/)?tmp|var)?$/
  * copied.
  */
 const generatedName = /^\d|\d\D*\d\D*\d/
-const maxExamples = 2
 const minNameLength = 3
 
 const childOf = (folder: string, path: string): string =>
@@ -83,33 +84,38 @@ function findDatabases({ files }: Listing, folder: string, paths: readonly strin
 
 /** @param paths the files that belong to `folder` */
 function describeFolder(comparison: Comparison, folder: string, paths: readonly string[]): Folder {
-  const { before, after, copiedWithinMs } = comparison
+  const { before, after, copiedWithinMs, redact } = comparison
   const fileAt = (path: string) => before.files.get(path)!
   const ageMs = (path: string): number => before.listedMs - fileAt(path).modifiedMs
   const mount = innermostOf(['/', ...before.mounts])(folder)!
   // The successor may have any file that is older than those in its listing.
   const compared = paths.filter((path) => fileAt(path).modifiedMs > (after.cutoffsMs.get(mount) ?? -Infinity))
   const { lost = [], kept = [] } = Object.groupBy(compared, (path) => (isLost(comparison, path) ? 'lost' : 'kept'))
-  const missing = lost.filter((path) => !after.files.has(path))
+  const { missing = [], different = [] } = Object.groupBy(lost, (path) =>
+    after.files.has(path) ? 'different' : 'missing',
+  )
   const isWritten = (path: string): boolean => fileAt(path).modifiedMs >= before.createdMs
   const files: FileCounts = {
     total: compared.length,
     isPartial: before.cutoffsMs.has(mount) || after.cutoffsMs.has(mount),
     missing: missing.length,
-    different: lost.length - missing.length,
+    different: different.length,
     overdue: missing.filter((path) => ageMs(path) > copiedWithinMs).length,
     arrived: kept.filter(isWritten).length,
     preexisting: kept.filter((path) => !isWritten(path) && fileAt(path).bytes > 0).length,
     oldestLostMs: Math.round(Math.max(0, ...lost.map(ageMs))),
   }
   const names = missing.flatMap((path) => (posix.relative(folder, path) || posix.basename(path)).split('/'))
-  const children = Map.groupBy(lost, (path) => childOf(folder, path))
-  const largest = [...children].toSorted(([, left], [, right]) => right.length - left.length)
+  const children = Map.groupBy(missing, (path) => childOf(folder, path))
+  const [largest] = [...children.keys()].toSorted(
+    (left, right) => children.get(right)!.length - children.get(left)!.length,
+  )
+  const [oldest] = different.toSorted((left, right) => ageMs(right) - ageMs(left))
   return {
     path: folder,
     files,
     databases: findDatabases(before, folder, paths),
-    examples: largest.slice(0, maxExamples).map(([child]) => child),
+    examples: { missing: largest && redact(largest), different: oldest && redact(oldest) },
     missingNames: new Set(names.map(stemOf)),
   }
 }

@@ -223,7 +223,7 @@ async function describeFiles(scene: Scene, service: Displaced, successor: Instan
   const copiedWithinMs = secondRegion === undefined ? 0 : maxDataAgeMs(secondRegion)
   const folders: readonly Folder[] =
     before && after
-      ? compareFolders({ before, after, copiedWithinMs }, declared)
+      ? compareFolders({ before, after, copiedWithinMs, redact: (text) => world.redact(text) }, declared)
       : declared.map((path) => ({ path, missingNames: new Set() }))
   const isServer = isKnownServer(definition, service) || service.name in definition.settings.dependencies
   const innermostFirst = volumes.toSorted((left, right) => right.path.length - left.path.length)
@@ -239,7 +239,6 @@ async function describeFiles(scene: Scene, service: Displaced, successor: Instan
       place: mount?.place ?? 'container',
       // All files of a database server must be from the same moment, and not only those that it has open.
       databases: isServer && databases.length > 0 ? [path] : databases,
-      examples: folder.examples?.map((example) => world.redact(example)),
     }
   })
 }
