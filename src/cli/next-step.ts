@@ -18,7 +18,7 @@ export function formatTopologyFlag(file: string | undefined): string {
 async function chooseNextStep(topology: Topology): Promise<string> {
   const { isAvailabilityOnly } = describeStack(topology)
   const isApp = topology.regions.length === 1 && (isAvailabilityOnly || topology.requests !== undefined)
-  // A second region needs a database to replicate, and a write.
+  // A second region needs a database to replicate, and can pass only with a write.
   if (isApp && (topology.dependencies ?? []).length === 0) return 'map'
   if (isApp && isAvailabilityOnly) return 'record'
   const [regionLoss] = await matchRunbooks({ topology: undefined, world: topology, set: [] }, 'region-loss')

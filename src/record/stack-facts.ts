@@ -31,7 +31,8 @@ function describeNotCovered({ secondRegion }: Topology, services: readonly Servi
 }
 
 function describeUnlistedStores(topology: Topology, services: readonly Service[]): readonly string[] {
-  const listed = topology.dependencies?.map(({ service }) => service)
+  // The inventory of a second region accounts for every store.
+  const listed = topology.secondRegion ? undefined : topology.dependencies?.map(({ service }) => service)
   const stores = services.filter(({ kind, product, isApp }) => kind === 'stack' && product !== undefined && !isApp)
   const unlisted = stores.map(({ service }) => service).filter((name) => listed?.includes(name) === false)
   return unlisted.length === 0

@@ -53,9 +53,9 @@ void test('"list" and "run --all" offer an app no runbook for a cluster', async 
 })
 
 void test('"list" says why an app cannot have a second region yet', async () => {
-  const { stdout, stderr } = await besideApp('list', { workload: undefined })
+  const { stdout, stderr } = await besideApp('list', { workload: { check: { get: 'https://app:8443/' } } })
   assert.doesNotMatch(stdout, /region-loss/)
-  assert.match(stderr, /cannot run yet: [^]*firedrill\s+record/)
+  assert.match(stderr, /cannot run yet: [^]*the same http:\/\/ host/)
 })
 
 void test('"fuzz" refuses a generated region', async () => {

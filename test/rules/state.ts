@@ -14,7 +14,6 @@ export const empty = {
   different: 0,
   overdue: 0,
   arrived: 0,
-  preexisting: 0,
   oldestLostMs: 0,
 }
 export const lost = { ...empty, total: 3, missing: 3, overdue: 3, oldestLostMs: 60_000 }

@@ -77,7 +77,7 @@ test('the table begins with the losses, and says if a folder had too many files'
   const items = [
     database,
     { ...uploads, files: { ...arrived, total: 4, missing: 1, oldestLostMs: 3000 } },
-    { ...uploads, path: '/static', files: arrived },
+    { ...uploads, path: '/static', files: { ...arrived, arrived: 0 } },
     { ...uploads, path: '/mail', files: { ...lost, isPartial: true }, examples: { missing: '/mail/inbox' } },
     store('redis'),
   ]
@@ -87,7 +87,7 @@ test('the table begins with the losses, and says if a folder had too many files'
     [
       'redis | lost | None | app used it, and its successor starts empty',
       'app:/mail | lost | None | 3 of its newest 3 files stayed behind, such as ‹/mail/inbox›',
-      'app:/static | unverified | None | the drill left no data there, and nothing shows that data would be transferred',
+      'app:/static | unverified | None | nothing was lost in the drill, but nothing shows that new data would be transferred',
       'db | verified | Replicated continuously | it has every acknowledged write',
       'app:/data/uploads | verified | Copied every 10 s | 3 of 4 files arrived; those after the last copy are lost',
     ],

@@ -9,18 +9,18 @@ import { openPartsOf, type Part, takeInventory } from '../measure/state/inventor
 import { formatBlock } from '../measure/state/plan.ts'
 import { countCompared, describeSymptom, nameOfPage } from '../rules/state.ts'
 
-const kindNames = { store: 'Store', table: 'Unlogged table', files: 'Files', service: 'Service' } as const
+const kindNames = { store: 'Store', table: 'Unlogged table', service: 'Service' } as const
 const placeNames = {
-  volume: 'in a volume',
-  bind: 'in a bind mount',
-  output: 'from a job',
-  shared: 'in a shared volume',
-  container: 'outside the volumes',
+  volume: 'Volume',
+  file: 'Mounted file',
+  output: 'Output of a job',
+  shared: 'Shared volume',
+  container: 'Files outside the volumes',
 } as const
 
 function describeKind({ kind, product, isDatabase, place }: StateItem): string {
+  if (kind === 'files') return placeNames[place!]
   const name = isDatabase ? 'Database' : kindNames[kind]
-  if (place !== undefined) return `${name} ${placeNames[place]}`
   return product === undefined ? name : `${name} (${product})`
 }
 

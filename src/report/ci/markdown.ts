@@ -70,7 +70,7 @@ export function markdownInstructions({ code, cautions, docs }: Instructions): re
   if (code !== undefined) lines.push(escapeAroundCode(introduceCode(code)), ...block(code.snippet))
   if (code?.server !== undefined) lines.push(serverHeading, ...block(code.server))
   const notes = [...cautions, ...(code?.notes ?? [])].map((note) => `- ${escapeAroundCode(note)}`)
-  return [...lines, ...notes, `- Documentation: ${docs.map((link) => `<${link}>`).join(', ')}`, '']
+  return [...lines, ...notes, ...docs.map((link) => `- Documentation: <${link}>`), '']
 }
 
 function factLines({ label, text, level, isCommand, file, instructions, lines = [] }: Fact): readonly string[] {

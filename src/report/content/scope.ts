@@ -101,7 +101,10 @@ function unexercisedIn(journals: readonly Journal[]): readonly string[] {
   )
   const isNeeded = (name: string): boolean =>
     failed.some(({ faults }) => faults.some(({ targets }) => targets.length === 1 && targets[0]!.service === name))
-  return first.filter((name) => others.every((other) => other.includes(name)) && !isNeeded(name))
+  // A further request cannot change the result of a part that is lost or accepted.
+  const settled = journals.flatMap(({ state }) => state?.rows.filter((row) => row.state !== 'verified') ?? [])
+  const isSettled = (name: string): boolean => settled.some(({ location }) => location === name)
+  return first.filter((name) => others.every((other) => other.includes(name)) && !isNeeded(name) && !isSettled(name))
 }
 
 /** The faults of all cases that affected the same target as this one. */

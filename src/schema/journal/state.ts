@@ -11,7 +11,7 @@ export type PartState = (typeof partStates)[number]
 const stateRow = z.object({
   /** `SERVICE:PATH`, or the name of a service. */
   location: z.string(),
-  /** Such as `Files in a volume` or `Database (postgres)`. */
+  /** Such as `Volume` or `Database (postgres)`. */
   kind: z.string(),
   /** How this part reaches the container that takes over. */
   transfer: z.string(),

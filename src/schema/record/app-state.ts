@@ -51,10 +51,11 @@ const fileCounts = z.object({
   different: z.int(),
   /** The number of missing files that are older than a periodic copy may be. */
   overdue: z.int(),
-  /** The number of files that were written in this world, and found unchanged. */
+  /**
+   * The number of files that were written in this world, and that the successor has with the same contents and time. A
+   * file that both sides generate has two different times.
+   */
   arrived: z.int(),
-  /** The number of unchanged files that are older than the world, and not empty. */
-  preexisting: z.int(),
   /** The age of the oldest missing or different file when the files were listed; 0 if there is none. */
   oldestLostMs: z.number(),
 })
@@ -72,10 +73,10 @@ const stateItem = z.object({
   /** A folder, a single file, or the name of a table. */
   path: z.string().optional(),
   /**
-   * Where the files are. The service cannot write to the `output` of a job. A `shared` volume is outside the regions.
-   * The `container` itself loses its files at every deployment.
+   * Where the files are. A `file` is mounted alone. The service cannot write to the `output` of a job. A `shared` volume
+   * is outside the regions. The `container` itself loses its files at every deployment.
    */
-  place: z.enum(['volume', 'bind', 'output', 'shared', 'container']).optional(),
+  place: z.enum(['volume', 'file', 'output', 'shared', 'container']).optional(),
   /** Absent if the files could not be listed. */
   files: fileCounts.optional(),
   /** The paths within the folder that belong to a running database. */

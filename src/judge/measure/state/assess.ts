@@ -106,7 +106,8 @@ function assessCopy(item: StateItem, files: FileCounts): Assessment {
   const { databases = [] } = item
   if (databases.length > 0)
     return unverified(`a copy of the running database in ${formatList(databases)} may be corrupt`)
-  if (files.overdue > files.arrived + files.preexisting) return lost(`it was copied, but ${describeLoss(item, files)}`)
+  if (files.overdue > files.total - files.missing - files.different)
+    return lost(`it was copied, but ${describeLoss(item, files)}`)
   if (files.total === 0) return verified('the copy ran, but there were no files')
   return verified(`${describeFiles(files.total - files.missing, files)} arrived; those after the last copy are lost`)
 }
@@ -117,16 +118,13 @@ function assessFiles(item: StateItem, { runbook: { topology, objectives } }: Dri
   if (files === undefined) return unverified('its files could not be listed')
   if (isCopied(item, topology)) return assessCopy(item, files)
   const lostCount = files.missing + files.different
-  // In a generated region, equal files only mean that both sides have written the same content.
-  const isTransferred = topology.secondRegion === undefined && files.arrived > 0
-  if (isTransferred && files.oldestLostMs <= (objectives.rpo ?? 0))
+  if (files.arrived > 0 && files.oldestLostMs <= (objectives.rpo ?? 0))
     return verified(`${describeFiles(files.total - lostCount, files)} arrived`)
   if (place === 'container') return { state: 'incidental', evidence: describeLoss(item, files) }
   if (lostCount > 0) return lost(describeLoss(item, files))
   if (place === 'output') return verified('a job writes the same files on both sides')
-  if (place === 'bind' && files.preexisting > 0 && files.arrived === 0)
-    return verified('both sides have these files of the project, and nothing was written there')
-  return unverified('the drill left no data there, and nothing shows that data would be transferred')
+  if (place === 'file' && !item.databases?.length) return verified('both sides have the same file')
+  return unverified('nothing was lost in the drill, but nothing shows that new data would be transferred')
 }
 
 function assessTransfer(item: StateItem, history: History): Assessment {

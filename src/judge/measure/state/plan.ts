@@ -44,9 +44,9 @@ function suggest(part: Part, topology: Topology): readonly Entry[] {
   if (item.kind === 'files') return suggestForFiles(part, topology)
   if (isDisposable(item) && !isWanted) return [accept(location, 'its name suggests that nobody needs this data')]
   if (item.isReplicable) return [{ list: 'replicate', name: location }]
-  const alternative =
-    'a store that production replicates needs a "url" under "dependencies", or belongs under "outside"'
-  return [accept(location, `only if it may be lost; ${alternative}`)]
+  return [
+    accept(location, 'only if it may be lost; otherwise give it a "url" to replicate it, or list it as "outside"'),
+  ]
 }
 
 const quote = (text: string): string => (/^[\w./:@+-]+$/.test(text) ? text : JSON.stringify(text))

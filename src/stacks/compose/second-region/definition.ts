@@ -163,6 +163,9 @@ export function withSecondRegion(definition: Definition): Definition {
   const { hosts, port } = topology.entryPoints!
   const entry = Object.values(hosts)[0]!
   const rpo = stated.pattern === 'backup' ? maxDataAgeMs(secondRegion) : replicaRpoMs
+  // Without a write, no RPO can be measured.
+  const objectives =
+    topology.driver === 'http' ? { ...topology.defaults.objectives, rpo } : topology.defaults.objectives
   return {
     ...definition,
     outline,
@@ -181,7 +184,7 @@ export function withSecondRegion(definition: Definition): Definition {
       appOrigin: topology.appOrigin!.replace(/\.local\b/, `.${regionA}`),
       roleProbe: 'client',
       steering: 'glb',
-      defaults: { ...topology.defaults, objectives: { ...topology.defaults.objectives, rpo } },
+      defaults: { ...topology.defaults, objectives },
     },
   }
 }

@@ -53,10 +53,21 @@ test('a path that the topology names is a part of its own, and the rest of its v
   assert.deepEqual(summarize(before, after, ['/data', '/data/git']), ['/data 1/1', '/data/git 1/2'])
 })
 
+test('a file has arrived only if it has kept its time, because both sides may generate the same placeholder', () => {
+  const before = listing(['/data/a', '/data/b'], { mounts: ['/data'] })
+  assert.equal(compare(before, listing(['/data/a', '/other', '/data/b']))[0]!.files!.arrived, 1)
+})
+
 test('a running database is its SQLite file, or the folder of its open files', () => {
   const files = ['/data/app/app.db 1 sqlite', '/data/queue/LOCK 1 open', '/data/queue/wal/1 1 open', '/data/a.png']
   const [folder] = compare(listing(files, { mounts: ['/data'] }), listing([]))
   assert.deepEqual(folder!.databases, ['/data/app/app.db', '/data/queue'])
+})
+
+test('a database includes a description beside its folder, but no key', () => {
+  const files = ['/data/a/store/root 1 open', '/data/a/meta.json 1', '/data/b/store/root 1 open', '/data/b/key 1']
+  const after = listing(['/data/a/meta.json 1', '/data/b/key 2'])
+  assert.deepEqual(compare(listing(files, { mounts: ['/data'] }), after)[0]!.databases, ['/data/a', '/data/b/store'])
 })
 
 test('a file is not missing if the successor has too many newer ones to list it', () => {

@@ -68,16 +68,32 @@ function findUnits(folder: string, lost: readonly string[], others: readonly str
   return [...children].flatMap(([child, paths]) => findUnits(child, paths, inner))
 }
 
+function hasArrived({ before, after }: Comparison, path: string): boolean {
+  const { modifiedMs } = before.files.get(path)!
+  // An archive may keep only whole seconds.
+  const timesMs = [modifiedMs, modifiedMs - (modifiedMs % 1000)]
+  return modifiedMs >= before.createdMs && timesMs.includes(after.files.get(path)!.modifiedMs)
+}
+
 /**
- * The paths of the running databases among a folder's files. SQLite keeps a database in one file, and other engines
- * keep it in a folder.
+ * The path of the database to which a file within `folder` belongs. SQLite keeps a database in one file. Other engines
+ * use a folder, and some put a description beside it, which must not be copied alone. The successor has generated
+ * the same description.
  */
-function findDatabases({ files }: Listing, folder: string, paths: readonly string[]): readonly string[] {
+function extentOf(comparison: Comparison, folder: string, paths: readonly string[], file: string): string {
+  const own = posix.dirname(file)
+  if (comparison.before.files.get(file)!.database === 'sqlite' || own === folder || file === folder) return file
+  const parent = posix.dirname(own)
+  const beside = paths.filter((path) => isWithinPath(parent, path) && !isWithinPath(own, path))
+  const isDescription = (path: string): boolean =>
+    posix.dirname(path) === parent && !isLost(comparison, path) && !hasArrived(comparison, path)
+  return parent !== folder && beside.length > 0 && beside.every(isDescription) ? parent : own
+}
+
+function findDatabases(comparison: Comparison, folder: string, paths: readonly string[]): readonly string[] {
   const databases = paths
-    .filter((path) => files.get(path)!.database !== undefined)
-    .map((path) =>
-      files.get(path)!.database === 'sqlite' || posix.dirname(path) === folder ? path : posix.dirname(path),
-    )
+    .filter((path) => comparison.before.files.get(path)!.database !== undefined)
+    .map((path) => extentOf(comparison, folder, paths, path))
   const distinct = [...new Set(databases)].toSorted()
   return distinct.filter((path) => !distinct.some((other) => other !== path && isWithinPath(other, path)))
 }
@@ -94,15 +110,13 @@ function describeFolder(comparison: Comparison, folder: string, paths: readonly 
   const { missing = [], different = [] } = Object.groupBy(lost, (path) =>
     after.files.has(path) ? 'different' : 'missing',
   )
-  const isWritten = (path: string): boolean => fileAt(path).modifiedMs >= before.createdMs
   const files: FileCounts = {
     total: compared.length,
     isPartial: before.cutoffsMs.has(mount) || after.cutoffsMs.has(mount),
     missing: missing.length,
     different: different.length,
     overdue: missing.filter((path) => ageMs(path) > copiedWithinMs).length,
-    arrived: kept.filter(isWritten).length,
-    preexisting: kept.filter((path) => !isWritten(path) && fileAt(path).bytes > 0).length,
+    arrived: kept.filter((path) => hasArrived(comparison, path)).length,
     oldestLostMs: Math.round(Math.max(0, ...lost.map(ageMs))),
   }
   const names = missing.flatMap((path) => (posix.relative(folder, path) || posix.basename(path)).split('/'))
@@ -114,7 +128,7 @@ function describeFolder(comparison: Comparison, folder: string, paths: readonly 
   return {
     path: folder,
     files,
-    databases: findDatabases(before, folder, paths),
+    databases: findDatabases(comparison, folder, paths),
     examples: { missing: largest && redact(largest), different: oldest && redact(oldest) },
     missingNames: new Set(names.map(stemOf)),
   }

@@ -104,11 +104,11 @@ async function listMounts(world: ComposeWorld, definition: Definition, instance:
     .flatMap(({ source, read_only: isReadOnly }) => (isReadOnly ? [] : (source ?? [])))
   const { mounts } = await world.storageOf(instance)
   return mounts.flatMap(({ path, volume, isWritable }): Mount | [] => {
-    const { source, type } = volumesOf(instance).find(({ target }) => target === path) ?? {}
+    const source = volumesOf(instance).find(({ target }) => target === path)?.source
     if (path === clockFolder) return []
     if (volume.includes(addedVolumePrefix)) return { path, source, place: 'container' }
     if (settings.outside.includes(source!)) return { path, source, place: 'shared' }
-    if (isWritable) return { path, source, place: type === 'bind' ? 'bind' : 'volume' }
+    if (isWritable) return { path, source, place: 'volume' }
     return outputs.includes(source!) ? { path, source, place: 'output' } : []
   })
 }
@@ -236,7 +236,7 @@ async function describeFiles(scene: Scene, service: Displaced, successor: Instan
     return {
       ...itemOf(service, 'files'),
       ...folder,
-      place: mount?.place ?? 'container',
+      place: mount?.place === 'volume' && before?.files.has(mount.path) ? 'file' : (mount?.place ?? 'container'),
       // All files of a database server must be from the same moment, and not only those that it has open.
       databases: isServer && databases.length > 0 ? [path] : databases,
     }
