@@ -32,6 +32,7 @@ const uploadsWith = (files: Partial<FileCounts>, place = uploads.place): StateIt
   place,
   files: { ...empty, ...files },
 })
+const withoutTwin = generated(compared([], [mail]), { firstRegionOnly: ['mail'] })
 const newestLost = uploadsWith({ ...arrived, total: 4, missing: 1, oldestLostMs: 3000 })
 const withCutCrawl = (record: DrillRecord): DrillRecord =>
   withEvidence(record, { appState: { ...record.evidence.appState!, isCutShort: true } })
@@ -82,7 +83,8 @@ export const partExamples: Examples = {
     passes('an optional cache', usedByApp(moved({ ...store('kv'), isOptionalCache: true }), 'kv'), 'the loss of kv'),
     passes('a replicated store', generated(compared([], [store('queue')]), { replicated: ['db', 'queue'] }), '1 of 1'),
     fails('an unlogged table', moved(carts), 'db:carts was lost'),
-    fails('a service that nothing replaces', moved(mail), 'mail was lost'),
-    passes('an accepted service', accepting(moved(mail), 'mail'), 'accepts the loss of mail'),
+    fails('a service that nothing replaces', withoutTwin, 'mail was lost'),
+    passes('an accepted service', accepting(withoutTwin, 'mail'), 'accepts the loss of mail'),
+    fails('an accepted service whose twin has stopped', accepting(moved(mail), 'mail'), 'mail was lost'),
   ],
 }

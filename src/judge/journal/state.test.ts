@@ -14,6 +14,7 @@ import {
   keys,
   loggedOut,
   lost,
+  mail,
   page,
   photo,
   requiringSessions,
@@ -68,6 +69,11 @@ test('an accepted folder that a page needs moves to the copies', () =>
 test('a store that may hold the required sessions is replicated, whatever its name', () =>
   assert.deepEqual(blockOf(requiringSessions(generated(compared([loggedOut], [store('cache')])))), {
     'second-region': { replicate: ['cache'] },
+  }))
+
+test('a twin that has stopped is not suggested for acceptance, but its files are for a copy', () =>
+  assert.deepEqual(blockOf(moved({ ...mail, service: 'app' }, { ...uploads, successor: null })), {
+    'second-region': { copy: ['app:/data/uploads'] },
   }))
 
 test('without a generated region, the block can only accept', () =>

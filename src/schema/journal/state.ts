@@ -18,7 +18,7 @@ const stateRow = z.object({
   state: z.enum(partStates),
   /** A clause that gives the reason for the state. */
   evidence: z.string(),
-  /** True if `block` has a suggestion for this part. */
+  /** True if the rule `parts-survive` reports this part. */
   isOpen: z.boolean(),
 })
 export type StateRow = z.infer<typeof stateRow>

@@ -49,6 +49,11 @@ function findCallers({ evidence }: DrillRecord, holder: string): readonly string
   return [...new Set(callers)]
 }
 
+/** Whether a generated region has a twin of this service, which has stopped. No topology can accept that. */
+export function hasStopped({ kind, service, successor }: StateItem, { secondRegion }: Topology): boolean {
+  return kind !== 'files' && successor === null && secondRegion?.firstRegionOnly.includes(service) === false
+}
+
 function assessAbsent({ holder }: StateItem, record: DrillRecord): Assessment {
   const callers = findCallers(record, holder)
   const evidence =
@@ -106,9 +111,9 @@ function assessCopy(item: StateItem, files: FileCounts): Assessment {
   const { databases = [] } = item
   if (databases.length > 0)
     return unverified(`a copy of the running database in ${formatList(databases)} may be corrupt`)
+  if (files.total === 0 || item.successor === null) return verified('the copy ran without an error')
   if (files.overdue > files.total - files.missing - files.different)
     return lost(`it was copied, but ${describeLoss(item, files)}`)
-  if (files.total === 0) return verified('the copy ran, but there were no files')
   return verified(`${describeFiles(files.total - files.missing, files)} arrived; those after the last copy are lost`)
 }
 
@@ -129,14 +134,16 @@ function assessFiles(item: StateItem, { runbook: { topology, objectives } }: Dri
 
 function assessTransfer(item: StateItem, history: History): Assessment {
   const { kind, successor } = item
+  if (kind === 'files') return assessFiles(item, history.record)
   if (successor === null) return assessAbsent(item, history.record)
   if (kind === 'service') return verified(`${successor} runs`)
   if (kind === 'table') return lost('a replica has no rows of an unlogged table')
-  return kind === 'store' ? assessStore(item, history.record) : assessFiles(item, history.record)
+  return assessStore(item, history.record)
 }
 
 export function assessItem(item: StateItem, history: History): Assessment {
   if (item.isDatabase) return assessDatabase(history)
+  if (hasStopped(item, history.record.runbook.topology)) return lost('it does not keep running after the move')
   const { state, evidence } = assessTransfer(item, history)
   if (state === 'verified') return { state, evidence }
   if (isAccepted(item, history.record.runbook.topology)) return { state: 'accepted', evidence }

@@ -31,10 +31,10 @@ function withSymptoms(item: AssessedItem, move: Move, drill: Drill): Assessment 
     const { length } = move.broken.filter(({ namedFolders }) => namedFolders?.includes(locationOf(item)))
     return { state: 'lost', evidence: `${evidence}; ${formatCount(length, 'page')} broke without it`, isWanted: true }
   }
-  const hasStopped = drill.affectedServices.some(
+  const hasFailed = drill.affectedServices.some(
     (service) => service.name === item.successor && service.state === 'failed',
   )
-  if (item.kind === 'service' && hasStopped)
+  if (item.kind === 'service' && hasFailed)
     return { state: 'lost', evidence: `${item.successor} runs, but did not recover`, isWanted: true }
   const doubt = findDoubt(item, move, drill)
   if (doubt === undefined) return { state, evidence, isWanted: false }

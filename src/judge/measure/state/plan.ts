@@ -2,7 +2,7 @@
 import { locationOf } from '#schema/record/app-state.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
 import type { Topology } from '#schema/topology/topology.ts'
-import { isCopied, isDisposable } from './assess.ts'
+import { hasStopped, isCopied, isDisposable } from './assess.ts'
 import type { Part } from './inventory.ts'
 
 /** The lists that a suggestion can extend, by their key in the topology. */
@@ -37,7 +37,8 @@ function suggest(part: Part, topology: Topology): readonly Entry[] {
     return [
       { list: 'tables', name: item.path!, comment: 'only if it may lose its rows; otherwise make it a logged table' },
     ]
-  if (item.successor === null)
+  if (hasStopped(item, topology)) return []
+  if (item.kind !== 'files' && item.successor === null)
     return [accept(location, 'only if the app can do without it; otherwise run it in every region')]
   if (topology.secondRegion === undefined)
     return [accept(location, 'only if it may be lost; otherwise replicate it or back it up')]

@@ -58,7 +58,8 @@ async function findServing(world: ComposeWorld, record: DrillRecord): Promise<re
   return instances.filter((instance) => {
     const { site, service, role } = instance
     if (site === null || role === 'job' || instance.isGenerated) return false
-    if (findContainer(containers, instance)?.state !== 'running') return false
+    // Other rules judge a service that keeps restarting.
+    if (!['running', 'restarting'].includes(findContainer(containers, instance)?.state ?? '')) return false
     if (secondRegion !== undefined) return site === primary || secondRegion.firstRegionOnly.includes(instance.source)
     return !active.some(
       (fault) => hasTarget(fault, service) || fault.isolatedAreas.some((area: string) => area === site),
@@ -213,13 +214,15 @@ function isOwner({ displaced }: Scene, { name }: Displaced, { source }: Mount): 
   return owner === undefined || owner.user.name === name
 }
 
-async function describeFiles(scene: Scene, service: Displaced, successor: Instance): Promise<readonly InventoryItem[]> {
+async function describeFiles(scene: Scene, service: Displaced): Promise<readonly InventoryItem[]> {
   const { world, definition } = scene
-  const { listing: before, mounts, stated } = service
+  const { listing: before, mounts, stated, successor } = service
   const { secondRegion } = world.topology
   const volumes = mounts.filter(({ place }) => place !== 'container')
   const declared = [...new Set([...pathsOf(volumes), ...stated])]
-  const after = await listFiles(world, successor, pathsOf(mounts))
+  const after = successor
+    ? await listFiles(world, successor, pathsOf(mounts))
+    : before && { ...before, files: new Map() }
   const copiedWithinMs = secondRegion === undefined ? 0 : maxDataAgeMs(secondRegion)
   const folders: readonly Folder[] =
     before && after
@@ -268,7 +271,9 @@ export async function compareHolders(
     const { holder, successor, mounts } = service
     if (isStore(holder) || (mounts.length === 0 && isKnownServer(definition, service)))
       return describeStore(scene, service)
-    return [itemOf(service, 'service'), ...(successor ? await describeFiles(scene, service, successor) : [])]
+    // A twin may have stopped because it lacks its files.
+    const hasTwin = secondRegion?.firstRegionOnly.includes(service.name) === false
+    return [itemOf(service, 'service'), ...(successor || hasTwin ? await describeFiles(scene, service) : [])]
   })
   return (await Promise.all(items)).flat()
 }
