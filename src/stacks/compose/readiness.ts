@@ -23,6 +23,7 @@ import { type ComposeWorld, findContainer, findHealthProblems, type HealthProble
 import { findInstances } from './placement.ts'
 import { readListeningPorts } from './ports.ts'
 import { withUnsavedConditions } from './search/error-pages.ts'
+import { requireAcceptedPaths } from './state/inventory.ts'
 import { addRequests, waitForApps } from './search/find-requests.ts'
 import { RegionOperator } from './second-region/operator.ts'
 import { readServingRegions } from './second-region/state.ts'
@@ -373,6 +374,7 @@ export async function waitUntilReady(
   options: ReadyOptions,
 ): Promise<readonly Region[]> {
   const { definition, isTested } = await applyDefinition(world, stated, { startedMs: performance.now(), ...options })
+  if (options.recreated === undefined) await requireAcceptedPaths(world, definition)
   if (world.topology.secondRegion !== undefined) {
     const listener = { signal: options.signal, report: (text: string) => options.note?.(text) }
     const failure = await (await RegionOperator.open(world, definition, listener)).createStandby()

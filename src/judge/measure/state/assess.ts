@@ -92,8 +92,8 @@ function describeFiles(count: number, { total, isPartial }: FileCounts): string 
   return isPartial ? `${count} of its newest ${total} files` : `${count} of ${formatCount(total, 'file')}`
 }
 
-function describeLoss({ path, examples }: StateItem, files: FileCounts): string {
-  const predicates = { missing: 'stayed behind', different: 'had other content afterwards' }
+function describeLoss({ path, examples, successor }: StateItem, files: FileCounts): string {
+  const predicates = { missing: 'stayed behind', different: `had other content in ${successor}` }
   const kinds = (['missing', 'different'] as const).filter((kind) => files[kind] > 0)
   const clauses = kinds.map((kind) => {
     const example = examples?.[kind] ?? path!

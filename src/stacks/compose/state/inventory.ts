@@ -127,8 +127,10 @@ export async function listHolders(world: ComposeWorld, record: DrillRecord): Pro
 }
 
 /** @throws EnvironmentError if a running service lacks a path that the topology accepts */
-export async function requireAcceptedPaths(world: ComposeWorld): Promise<void> {
-  const { file, settings, topology } = await reloadDefinition(world.topology)
+export async function requireAcceptedPaths(
+  world: ComposeWorld,
+  { file, settings, topology }: Definition,
+): Promise<void> {
   const { accept } = settings
   for (const instance of topology.instances.filter(({ isDormant, role }) => !isDormant && role !== 'job'))
     for (const path of acceptedPathsOf(accept, instance.source)) {

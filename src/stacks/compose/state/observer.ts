@@ -16,14 +16,7 @@ import { browserOf } from './browser.ts'
 import { type CollectedPage, collectPages, type Site, sendFirstRequest } from './collect.ts'
 import { keepStablePages, type RevisitedPage, revisitPages } from './compare-pages.ts'
 import { namesIn } from './folders.ts'
-import {
-  compareHolders,
-  displacingKinds,
-  type Holders,
-  type InventoryItem,
-  listHolders,
-  requireAcceptedPaths,
-} from './inventory.ts'
+import { compareHolders, displacingKinds, type Holders, type InventoryItem, listHolders } from './inventory.ts'
 import { findReturnedText } from './lacked-text.ts'
 
 /** The limits on collecting pages. After a move, only the pages of one further write are added. */
@@ -258,7 +251,6 @@ export const stateObserver: Observer = {
   async start(scope) {
     const world = scope.world as ComposeWorld
     if (!mayLeaveStateBehind(world.topology, scope.runbook)) return undefined
-    await requireAcceptedPaths(world)
     const observation = new StateObservation(world, scope)
     await scope.progress.step("Collect the app's pages", () => observation.collect())
     return observation
