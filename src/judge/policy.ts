@@ -163,10 +163,8 @@ export const policy = {
   latestUses: 4,
   /** A consumer that is stuck may still send heartbeats, so this fraction of its former traffic counts as none. */
   residualRatio: 0.05,
-  /** Fewer messages for each operation of the workload show that a service is in use only if they are steady. */
+  /** Fewer messages for each operation of the workload are background traffic, such as heartbeats. */
   minMessagesPerOperation: 0.1,
-  /** Traffic in fewer seconds may be only a client that connects, and reconnects after the fault. */
-  minSteadyIntervals: 3,
   /** The load causes the traffic to a dependency only if it multiplies the idle traffic by this factor. */
   loadedFactor: 2,
   /** Polls fall unevenly into the intervals, so this many times the idle rate is still idle. */

@@ -12,7 +12,7 @@ import { describeDuration } from '#plan/cases/estimate.ts'
 import { loadTopology } from '#plan/topology/topology-file.ts'
 import { loadRunbook } from '#plan/runbook/validate.ts'
 import { loadClients } from '#schema/record/traffic.ts'
-import { resultOf } from '#schema/journal/rules.ts'
+import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { stackFactsOf } from '#record/stack-facts.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
@@ -176,15 +176,15 @@ const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[
     /^fail .*after cache returned/,
   ],
   ['cache', 'drops writes', { respond: recoversAfter(0, 'lost') }, used, /^fail .*writes were lost/],
-  ['cache', 'only polls it', serves, polled, /^unknown cache was not tested/],
+  ['cache', 'only polls it', serves, polled, /^unknown .*no request or recurring job used cache/],
   ['job-queue', 'uses it again', { ...serves, connections: { spare: 0 } }, used, /^pass .*after job_queue returned/],
   ['job-queue', 'recovers in time', {}, used, /^pass requests recovered/],
   ['job-queue', 'stays down', { respond: recoversAfter(Infinity) }, used, /^fail requests had still not recovered/],
   ['job-queue', 'keeps a hung connection', { ...serves, connections: { hung: 1 } }, used, /^fail 1 connection hung/],
-  ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown .*, but job_queue was not tested/],
+  ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown .*no request .* used job_queue/],
   ['job-queue', 'fails without it, but also polls it', {}, polled, /^pass requests recovered/],
   ['db', 'leaves it to a worker', { ...serves, connections: { spare: 0 } }, used, /^pass .*after db returned/],
-  ['db', 'only polls it', serves, polled, /^unknown .*, but db was not tested/],
+  ['db', 'only polls it', serves, polled, /^unknown .*no request or recurring job used db/],
   ['db', 'keeps every connection busy', { connections: { spare: 0 } }, used, /^unknown every connection was busy/],
 ]
 for (const [store, behavior, model, traffic, expected] of verdicts)
@@ -194,8 +194,8 @@ for (const [store, behavior, model, traffic, expected] of verdicts)
       traffic,
     )
     const journal = measure(record)
-    const pool = resultOf(journal, 'pool-recovery')
-    const { status, reason } = ['fail', 'unknown'].includes(pool.status) ? pool : resultOf(journal, 'app-recovery')
+    const results = ['pool-recovery', 'app-recovery', 'fault-tested'].map((id) => resultOf(journal, id))
+    const { status, reason } = results.find(withholdsPass) ?? resultOf(journal, 'app-recovery')
     assert.match(`${status} ${reason} ${JSON.stringify(journal.incidents[0]!.diagnosis?.causes)}`, expected)
     assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), journalFile.parse(journal)), [])
   })
@@ -262,7 +262,7 @@ for (const [traffic, expected] of [
         { ...replica!, caller: 'source' },
       ],
     }
-    assert.equal(resultOf(measure({ ...record, evidence }), 'app-recovery').status, expected)
+    assert.equal(resultOf(measure({ ...record, evidence }), 'fault-tested').status, expected)
     const killed = record.faults.map((fault) => ({ ...fault, crash: { lossySettings: [] } }))
     assert.equal(resultOf(measure({ ...record, evidence, faults: killed }), 'fault-tested').status, expected)
   })

@@ -111,6 +111,11 @@ const never: Rate = () => 0
 const killing = (service: string, { evidence }: DrillRecord) =>
   withFault(withEvidence(drill([]), evidence), { target: `${service}.us-east-1` })
 const redis = { product: 'redis' }
+const polledQueue = killing('queue', application({ 'web>queue': () => 9 }, { queue: redis }))
+const scheduled = (...seconds: number[]) =>
+  killing('queue', application({ 'cron>queue': atSeconds(...seconds) }, { queue: redis }))
+const accepting = (record: DrillRecord, dependency: string) =>
+  withTopology(record, { accept: { ...nothingAccepted, dependencies: [dependency] } })
 const withIdleMail = withFault(application({ 'mail>dns': never }), { target: 'db.us-east-1' })
 const [mailKill] = withFault(withIdleMail, { id: 'mail', target: 'mail.us-east-1' }).faults
 const withIdleVictim = { ...withIdleMail, faults: [...withIdleMail.faults, mailKill!] }
@@ -302,10 +307,7 @@ export const serviceExamples: Examples = {
       withEvidence(healthy, { traffic: [{ caller: 'worker', endsMs: [], flows: [] }] }),
       'the traffic of worker',
     ),
-    sound(
-      'the dependency is exempt',
-      withTopology(stuck, { accept: { ...nothingAccepted, dependencies: ['worker -> db'] } }),
-    ),
+    sound('the dependency is exempt', accepting(stuck, 'worker -> db')),
     doesNotApply(
       'a worker gets no jobs',
       application({ 'worker>db': stops }, {}, { base: drill([['down', 10, 60]]) }),
@@ -323,13 +325,18 @@ export const serviceExamples: Examples = {
     isUnknown(
       'nothing connects to the target',
       killing('mail', application({ 'mail>dns': never })),
-      'no request used mail',
+      'no request or recurring job used mail',
     ),
-    passes(
-      'the target is a queue that is polled steadily',
-      killing('queue', application({ 'web>queue': () => 9 }, { queue: redis })),
-      'met traffic',
+    isUnknown('the app only polls the target', polledQueue, 'or list "web -> queue" under accept.dependencies'),
+    passes('the topology accepts that', accepting(polledQueue, 'web -> queue'), 'met traffic'),
+    isUnknown(
+      'it accepts only one of two callers',
+      accepting(killing('queue', application({ 'web>queue': () => 9, 'cron>queue': never })), 'web -> queue'),
+      'or list "cron -> queue" under',
     ),
+    passes('a job has used the target twice', scheduled(-3, 7), 'met traffic'),
+    isUnknown('a job has used the target once', scheduled(7), 'hold until a job has run twice'),
+    isUnknown('a job used the target only at startup', scheduled(-18, -17, -16, 31), 'no request or recurring job'),
     passes(
       'the target is a scheduler',
       killing('worker', application({ 'worker>db': atSeconds(...every(5, 0)) })),
@@ -338,7 +345,7 @@ export const serviceExamples: Examples = {
     isUnknown(
       'a client only connects to the target, and reconnects',
       killing('queue', application({ 'web>queue': atSeconds(0, 31, 32) }, { queue: redis })),
-      'no request used queue',
+      'no request or recurring job used queue',
     ),
     isUnknown('it matches no packet', withFault(good, { matchedPackets: 0 }), 'matched no traffic'),
     passes('the target is a busy worker', killing('worker', healthy), 'met traffic'),
@@ -347,7 +354,7 @@ export const serviceExamples: Examples = {
       withFault(application({ 'mail>dns': never }), { target: 'mail.us-east-1' }),
       'met traffic',
     ),
-    isUnknown('requests fail only because of another fault', withIdleVictim, 'no request used mail'),
+    isUnknown('requests fail only because of another fault', withIdleVictim, 'no request or recurring job used mail'),
     passes('the target is an idle replica', killing('web-2', application({ 'web-2>db': never })), 'standby'),
     passes(
       'a balancer only connects to the target',
@@ -357,11 +364,11 @@ export const serviceExamples: Examples = {
     isUnknown(
       'another program on the same port is only checked',
       killing('mail', application({ 'web>prices': steady, 'web>mail': () => 1 })),
-      'no request used mail',
+      'no request or recurring job used mail',
     ),
     passes(
-      'the app holds a lease in the target',
-      killing('etcd', application({ 'web>etcd': () => 1 }, { etcd: { product: 'etcd' } })),
+      'a member holds a lease in the target',
+      killing('etcd', application({ 'db>etcd': () => 1 }, { etcd: { product: 'etcd' } })),
       'standby',
     ),
     passes(

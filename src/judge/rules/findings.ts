@@ -318,7 +318,7 @@ const serviceFindings = [
   }),
   finding({
     id: 'unexercised-services',
-    summary: 'Every service has steady traffic, or traffic that the workload causes.',
+    summary: 'The workload or a recurring job causes traffic to or from every service.',
     remedy: 'Add requests that need the named services.',
     notApplicable: ({ context: { record } }) =>
       findUnexercised(record) === null ? "the workload's traffic was not counted" : null,

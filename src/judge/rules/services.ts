@@ -1,5 +1,5 @@
 // Every service of a user's stack recovers, even one that no request waits for, and every fault tests something.
-import { findUnused, isExercised } from '#judge/measure/services/exercised.ts'
+import { describeUnused, findUnused, isExercised } from '#judge/measure/services/exercised.ts'
 import {
   type AffectedService,
   clientsBehindError,
@@ -141,12 +141,11 @@ function findUntested(drill: Drill, { fault, ...span }: FaultSpan): Outcome | nu
   const { record, operations } = context
   const { id, outside, matchedPackets, target } = fault
   if (matchedPackets === 0) return unknown(`the fault "${id}" matched no traffic: check its target, port and duration`)
-  const unused = findUnused(record) ?? []
   const watched = record.evidence.services?.services.map(({ name }) => name) ?? []
   const names = watched.filter((name) => hasTarget(fault, name))
-  // The traffic of a read replica includes its replication, which is no use by the workload.
-  const isUnused = (name: string): boolean =>
-    unused.includes(name) || (fault.crash !== undefined && isExercised(record, name) === false)
+  // A dependency is no standby, and the traffic of a read replica includes its replication, which is no use.
+  const isOfDependency = (fault.store ?? fault.crash) !== undefined
+  const isUnused = (name: string) => (isOfDependency ? !isExercised(record, name) : findUnused(record)?.includes(name))
   if (outside || names.length === 0 || !names.every(isUnused)) return null
   // A region without traffic is a standby for the others, and so is a valid target.
   if (record.runbook.topology.regions.length > 1 && regionInTarget(target) !== null) return null
@@ -156,26 +155,26 @@ function findUntested(drill: Drill, { fault, ...span }: FaultSpan): Outcome | nu
   const others = fault.background ? [] : faultSpans(record).filter((other) => other.fault !== fault)
   const mayBeOfOther = (atMs: number): boolean =>
     others.some(({ fromMs, toMs }) => isWithin(atMs, { fromMs, toMs: toMs + serviceRecoveryLimitMs(record.runbook) }))
-  const hasFailures = operations.some(
+  const failures = operations.filter(
     ({ outcome, shed, sentMs, doneMs }) =>
       outcome !== 'ok' && !shed && isWithin(sentMs, span) && !mayBeOfOther(sentMs) && !mayBeOfOther(doneMs),
   )
+  const hasFailures = failures.length >= policy.minFailures
   const hasDelayedJobs = others.length === 0 && unfinishedWrites(drill).some(({ doneMs }) => doneMs > span.fromMs)
   if (hasFailures || hasDelayedJobs || affectedServices.some(({ state }) => state === 'failed')) return null
-  return unknown(
-    `the fault "${id}" tested nothing, because no request used ${names.join(', ')}; add a request that does, or choose another target`,
-  )
+  const problem = describeUnused(record, names)
+  return problem === null ? null : unknown(`the fault "${id}" tested nothing, because ${problem}`)
 }
 
 export const faultTested: Rule = {
   id: 'fault-tested',
   kind: 'validity',
-  summary: 'Each fault affects steady traffic or traffic that the workload causes, unless its target is a standby.',
+  summary: 'Each fault affects traffic that the workload or a recurring job causes, unless its target is a standby.',
   remedy: 'Add a request that needs the service, or choose another target.',
   excusedBy: [],
   notApplicable({ context: { record } }) {
     const isCounted =
-      findUnused(record) !== null || record.faults.some(({ matchedPackets }) => matchedPackets !== undefined)
+      record.evidence.services !== undefined || record.faults.some(({ matchedPackets }) => matchedPackets !== undefined)
     if (record.faults.length === 0) return 'no fault was injected'
     return isCounted ? null : "the workload's traffic was not counted"
   },

@@ -13,7 +13,7 @@ export const acceptSettings = z.strictObject({
   dependencies: z
     .array(z.string().regex(/^\S+ -> \S+$/, 'expected CALLER -> CALLEE, such as importer -> db'))
     .default([])
-    .describe('Traffic that may stop, such as `importer -> db`.'),
+    .describe('Traffic that may stop, or that no request causes, such as `importer -> db`.'),
   pages: z
     .array(regularExpression)
     .default([])

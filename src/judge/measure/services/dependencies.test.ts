@@ -15,10 +15,12 @@ function traffic(caller: string, callee: string, activeS: readonly number[]): Ca
 }
 
 function isInUse(caller: string, activeS: readonly number[]): boolean {
-  const services = [{ name: 'job' }, { name: 'store', product: 'redis' }, { name: 'replica', product: 'redis' }]
+  const services = [{ name: 'job' }, { name: 'store', product: 'redis' }, { name: 'replica', product: 'redis' }].map(
+    (service) => ({ ...service, sinceMs: -1000 }),
+  )
   const span = { fromMs: 0, toMs: 20_000 }
   const map = new DependencyMap(services as ObservedService[], [traffic(caller, 'store', activeS)])
-  return map.exercised(span, 400, [span]).includes('store')
+  return map.exercised(span, 400, span).includes('store')
 }
 
 test('a store is in use if a job calls it steadily, although no request does', () => {
@@ -26,7 +28,7 @@ test('a store is in use if a job calls it steadily, although no request does', (
 })
 
 test('handshakes and replication are no use of a store', () => {
-  assert.equal(isInUse('job', [1, 15]), false)
-  assert.equal(isInUse('job', [14, 15, 16]), false)
+  assert.equal(isInUse('job', [15]), false)
+  assert.equal(isInUse('job', [1, 2, 3]), false)
   assert.equal(isInUse('replica', [3, 8, 13, 18]), false)
 })

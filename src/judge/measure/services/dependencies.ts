@@ -4,6 +4,7 @@ import type { ObservedService } from '#schema/record/service-recovery.ts'
 import { type CallerTraffic, type Flow, loadClients, type TrafficCounter } from '#schema/record/traffic.ts'
 import { policy } from '../../policy.ts'
 import { firstIndex } from '../sorted.ts'
+import { longestGapMs } from './recurrence.ts'
 
 /** The count of one interval of about a second. */
 export interface Reading {
@@ -48,10 +49,39 @@ function connectedTo(
 const meanOf = (readings: readonly Reading[]): number =>
   readings.reduce((sum, { count }) => sum + count, 0) / readings.length
 
-/** Whether replies recur over most of a span, unlike the handshakes of a client that only connects. */
-function isSteady(edge: Edge, span: Span): boolean {
-  const timesMs = readingsOf([edge], 'replies', span).flatMap(({ count, endMs }) => (count > 0 ? endMs : []))
-  return timesMs.length >= policy.minSteadyIntervals && timesMs.at(-1)! - timesMs[0]! > (span.toMs - span.fromMs) / 2
+/**
+ * Selects the traffic counter that shows that a dependency is in use. Replies are preferred, because even a hung
+ * connection keeps retransmitting messages. Messages are used if the protocol has no replies after its handshake.
+ */
+function counterOfUse(edges: readonly Edge[], healthy: Span): TrafficCounter {
+  const opened = readingsOf(edges, 'connections', healthy).map(({ count }) => count > 0)
+  const followsHandshakes = (counter: TrafficCounter): boolean =>
+    readingsOf(edges, counter, healthy).some(({ count }, index) => count > 0 && !opened[index] && !opened[index - 1])
+  if (followsHandshakes('replies')) return 'replies'
+  return followsHandshakes('messages') || totalOf(edges, 'replies', healthy) === 0 ? 'messages' : 'replies'
+}
+
+/** The use of a dependency that was recurring when a fault began. */
+interface RecurringUse {
+  readonly counter: TrafficCounter
+  /** The intervals with traffic. */
+  readonly used: readonly Reading[]
+  /** The longest recent time between two uses. */
+  readonly gapMs: number
+}
+
+/** Null if the traffic had ended by that time, as that of a service which needs a dependency only at startup. */
+export function findRecurringUse(
+  { sinceMs }: ObservedService,
+  edges: readonly Edge[],
+  atMs: number,
+): RecurringUse | null {
+  const before = { fromMs: (sinceMs ?? Infinity) + intervalMs, toMs: atMs }
+  const counter = counterOfUse(edges, before)
+  const used = readingsOf(edges, counter, before).filter(({ count }) => count > 0)
+  const latest = used.slice(-policy.latestUses).map(({ endMs }) => endMs)
+  const gapMs = longestGapMs(latest)
+  return latest.length > 1 && atMs - latest.at(-1)! <= policy.jitterFactor * gapMs ? { counter, used, gapMs } : null
 }
 
 export class DependencyMap {
@@ -105,14 +135,19 @@ export class DependencyMap {
     return left.replace(/[-_]?\d+$/, '') === right.replace(/[-_]?\d+$/, '')
   }
 
+  /** The services other than stores that no request can reach. */
+  get #unreachable(): readonly ObservedService[] {
+    const names = [...this.#services.keys()]
+    const called = connectedTo([loadClients], names, (caller, callee) => this.between([caller], [callee]).length > 0)
+    return [...this.#services.values()].filter(
+      ({ name }) => !this.isStore(name) && !this.peersOf(name).some((peer) => called.includes(peer)),
+    )
+  }
+
   /** The services that use a store, but that no request can reach. */
   get workers(): readonly string[] {
-    const names = [...this.#services.keys()]
-    const stores = names.filter((name) => this.isStore(name))
-    const { called } = this
-    return names
-      .filter((name) => !stores.includes(name) && this.between([name], stores).length > 0)
-      .filter((name) => !this.peersOf(name).some((peer) => called.includes(peer)))
+    const stores = [...this.#services.keys()].filter((name) => this.isStore(name))
+    return this.#unreachable.map(({ name }) => name).filter((name) => this.between([name], stores).length > 0)
   }
 
   /** The traffic from the load clients to an app. */
@@ -140,17 +175,8 @@ export class DependencyMap {
     return Math.min(meanOf(idle.slice(-2)), meanOf(idle.slice(-4, -2)))
   }
 
-  /** The load clients, and the services that they call directly or through others. */
-  get called(): readonly string[] {
-    const names = [...this.#services.keys()]
-    return connectedTo([loadClients], names, (caller, callee) => this.between([caller], [callee]).length > 0)
-  }
-
-  /**
-   * Whether the traffic is about the same with and without the load.
-   * @param baseline the time under load before the first fault
-   */
-  isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
+  /** Whether the traffic is about the same with and without the load. */
+  #isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
     const idle = this.idleRateOf(edges, baseline.fromMs)
     const loaded = meanOf(readingsOf(edges, 'replies', baseline))
     // An idle rate far above the rate under load was not measured while the stack was idle.
@@ -158,25 +184,26 @@ export class DependencyMap {
   }
 
   /**
-   * The services that call or answer steadily, such as a scheduler and its store. Servers that only talk to other
-   * servers, as in replication, do no work for anyone.
+   * The services whose own work was recurring at a time, such as schedulers, and those that they use for it. A server
+   * that follows another one does no work for anyone.
    */
-  #steadyIn(span: Span): readonly string[] {
-    const productOf = (name: string) => this.#services.get(name)?.product
-    return this.edges
-      .filter(({ caller, callee }) => caller !== loadClients && caller !== callee && !this.isStore(caller))
-      .filter(({ caller, callee }) => productOf(caller) === undefined || productOf(caller) !== productOf(callee))
-      .filter((edge) => isSteady(edge, span))
-      .flatMap(({ caller, callee }) => [caller, callee])
+  #workingAt(atMs: number): readonly string[] {
+    const programOf = ({ name, product = name }: ObservedService): string => product
+    return this.#unreachable.flatMap((service) =>
+      [...this.#services.values()]
+        .filter((callee) => programOf(callee) !== programOf(service))
+        .filter(({ name }) => findRecurringUse(service, this.between([service.name], [name]), atMs) !== null)
+        .flatMap(({ name }) => [service.name, name]),
+    )
   }
 
   /**
-   * The services in use: those connected to the load clients, or to a service with steady traffic, through a chain of
-   * busy connections. Connections are followed in both directions, because a worker opens the connection on which it
-   * receives its jobs.
-   * @param steadySpans the periods in which traffic can be steady
+   * The services in use: those that the work of the load clients or of a scheduler reaches through a chain of busy
+   * connections. Connections are followed in both directions, because a worker opens the connection on which it
+   * receives its jobs. The polls of a service that answers requests may be health checks, so they pass no work on.
+   * @param baseline the time under load before the first fault
    */
-  exercised(span: Span, operations: number, steadySpans: readonly Span[]): readonly string[] {
+  exercised(span: Span, operations: number, baseline: Span): readonly string[] {
     const names = [...this.#services.keys()]
     const hasEntryPoint = this.#entries.length > 0
     const isLinked = (caller: string, callee: string): boolean => {
@@ -189,7 +216,12 @@ export class DependencyMap {
       const isInCluster = this.isStore(caller) && this.isStore(callee)
       return messages > (isInCluster || caller === loadClients ? 0 : policy.minMessagesPerOperation * operations)
     }
-    const origins = [loadClients, ...steadySpans.flatMap((period) => this.#steadyIn(period))]
-    return connectedTo(origins, names, (known, other) => isLinked(other, known) || isLinked(known, other))
+    const passesWork = (caller: string, callee: string): boolean =>
+      caller === loadClients || this.isStore(caller) || !this.#isOnlyPolled(this.between([caller], [callee]), baseline)
+    return connectedTo(
+      [loadClients, ...this.#workingAt(baseline.toMs)],
+      names,
+      (known, other) => isLinked(other, known) || (isLinked(known, other) && passesWork(known, other)),
+    )
   }
 }

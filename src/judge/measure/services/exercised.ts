@@ -1,12 +1,12 @@
 // Finds the services that are in use, and so the faults that have tested something.
 import { loadClients } from '#schema/record/traffic.ts'
 import { twinOf } from '#schema/topology/second-region.ts'
-import { DependencyMap, type Edge, edgesOf, totalOf } from './dependencies.ts'
+import { DependencyMap, edgesOf } from './dependencies.ts'
 import { disturbanceOf, type ServiceRecord } from './symptom.ts'
 
 /**
- * The services that the load did not reach, and that have no steady traffic either. Null if that is unknown, because
- * some traffic was not counted.
+ * The services that neither the load nor a scheduler used. Null if that is unknown, because some traffic was not
+ * counted.
  */
 export function findUnexercised(record: ServiceRecord): readonly string[] | null {
   const { services, traffic = [] } = record.evidence
@@ -20,7 +20,7 @@ export function findUnexercised(record: ServiceRecord): readonly string[] | null
   // a failover. The latter is needed because the outage lowers the average traffic of the whole drill.
   if (disturbed !== null) spans.push(observed, { ...observed, fromMs: disturbed.toMs })
   const exercised = spans.flatMap((span) =>
-    map.exercised(span, (record.runbook.load.rate * (span.toMs - span.fromMs)) / 1000, [baseline, observed]),
+    map.exercised(span, (record.runbook.load.rate * (span.toMs - span.fromMs)) / 1000, baseline),
   )
   const isCounted = (name: string): boolean => traffic.some(({ caller }) => caller === name)
   const endsOutside = map.edges.some(
@@ -60,21 +60,24 @@ export function isExercised(record: ServiceRecord, name: string): boolean | null
   return idle && !idle.includes(name)
 }
 
+/** The entries of `accept.dependencies` that cover all traffic to a service. */
+function dependenciesOn({ evidence: { traffic = [] } }: ServiceRecord, name: string): readonly string[] {
+  const edges = edgesOf(traffic).filter(({ caller, callee }) => callee === name && caller !== loadClients)
+  return [...new Set(edges.map(({ caller }) => `${caller} -> ${name}`))]
+}
+
 /**
- * Whether a service is only polled, by callers that serve the load, as in a health check. Its failure then says nothing
- * about the requests that need it. A scheduler serves no requests, so its traffic is its work. The traffic must have
- * been counted.
+ * Explains why nothing shows that these services are in use, and how to change that. Null if the topology
+ * accepts that for all of their callers.
  */
-export function isOnlyPolled(record: ServiceRecord, store: string): boolean {
-  const { services, observed } = record.evidence.services!
-  const map = new DependencyMap(services, record.evidence.traffic ?? [])
-  const baseline = { ...observed, toMs: disturbanceOf(record)?.fromMs ?? observed.toMs }
-  const edges = map.edges.filter(({ caller, callee }) => callee === store && caller !== loadClients)
-  const byCaller = [...Map.groupBy(edges, ({ caller }) => caller).values()]
-  const active = byCaller.filter((own) => totalOf(own, 'replies', baseline) > 0)
-  const isHealthCheck = (own: readonly Edge[]): boolean =>
-    map.called.includes(own[0]!.caller) && !map.isStore(own[0]!.caller) && map.isOnlyPolled(own, baseline)
-  return active.length > 0 && active.every(isHealthCheck)
+export function describeUnused(record: ServiceRecord, names: readonly string[]): string | null {
+  if (findUnexercised(record) === null) return `the traffic to ${names.join(', ')} could not be counted`
+  const dependencies = names.flatMap((name) => dependenciesOn(record, name))
+  const problem = `no request or recurring job used ${names.join(', ')}; add a request that does`
+  if (dependencies.length === 0) return `${problem}, or choose another target`
+  const open = dependencies.filter((entry) => !record.runbook.topology.accept?.dependencies.includes(entry))
+  if (open.length === 0) return null
+  return `${problem}, hold until a job has run twice, or list "${open.join('", "')}" under accept.dependencies`
 }
 
 /** The services through which the load reaches a store. */
@@ -102,19 +105,10 @@ export function findBusyWorkers(record: ServiceRecord): readonly string[] {
  * busy one. The replicas of a busy service count as exercised.
  */
 export function findUnused(record: ServiceRecord): readonly string[] | null {
-  const unexercised = findUnexercised(record)
-  if (unexercised === null) return null
+  const idle = findUnexercised(record)
+  if (idle === null) return null
   const { services } = record.evidence.services!
-  const map = new DependencyMap(services, record.evidence.traffic ?? [])
-  const { edges } = map
-  const onlyAnswersChecks = (name: string): boolean =>
-    edges.every(({ caller }) => caller !== name) &&
-    map.between([loadClients], [name]).length === 0 &&
-    isOnlyPolled(record, name)
-  // Steady traffic to a store or a coordinator is work, such as waiting for jobs or renewing a lease.
-  const backends = services.filter(({ product }) => product === undefined).map(({ name }) => name)
-  const checked = backends.filter((name) => map.peersOf(name).every(onlyAnswersChecks))
-  const idle = [...unexercised, ...checked]
+  const edges = edgesOf(record.evidence.traffic ?? [])
   const programOf = (name: string): string => services.find((service) => service.name === name)?.copyOf ?? name
   const busy = edges.filter(({ callee }) => !idle.includes(callee))
   const isSpareBackend = (name: string): boolean =>

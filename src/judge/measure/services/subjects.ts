@@ -4,7 +4,7 @@ import type { Span } from '#schema/nanoseconds.ts'
 import type { LoggedError, ObservedService } from '#schema/record/service-recovery.ts'
 import { loadClients, type TrafficCounter } from '#schema/record/traffic.ts'
 import { policy } from '../../policy.ts'
-import { type Edge, edgesOf, intervalMs, readingsOf, totalOf } from './dependencies.ts'
+import { type Edge, edgesOf, findRecurringUse, intervalMs, readingsOf, totalOf } from './dependencies.ts'
 import { isAboutReaching, messageOfLine, onlyCountsErrors } from './error-lines.ts'
 import { gapsOf, longestGapMs, neededAbsenceMs } from './recurrence.ts'
 import { type Assessment, assessRecurrence, type Scene, type Symptom } from './symptom.ts'
@@ -153,31 +153,16 @@ function usesInFreshWorld(
   return [observed.fromMs, ...timesMs.toSorted(ascending), observed.toMs]
 }
 
-/**
- * Selects the traffic counter that shows that a dependency is in use. Replies are preferred, because even a hung
- * connection keeps retransmitting messages. Messages are used if the protocol has no replies after its handshake.
- */
-function counterOfUse(edges: readonly Edge[], healthy: Span): TrafficCounter {
-  const opened = readingsOf(edges, 'connections', healthy).map(({ count }) => count > 0)
-  const followsHandshakes = (counter: TrafficCounter): boolean =>
-    readingsOf(edges, counter, healthy).some(({ count }, index) => count > 0 && !opened[index] && !opened[index - 1])
-  if (followsHandshakes('replies')) return 'replies'
-  return followsHandshakes('messages') || totalOf(edges, 'replies', healthy) === 0 ? 'messages' : 'replies'
-}
-
-function assessUse({ name, sinceMs }: ObservedService, dependency: readonly string[], scene: Scene): Assessment | null {
+function assessUse(service: ObservedService, dependency: readonly string[], scene: Scene): Assessment | null {
+  const { name } = service
   const { map, observed, disturbed, dueMs } = scene
   const edges = map.between([name], dependency)
-  const before = { fromMs: (sinceMs ?? Infinity) + intervalMs, toMs: disturbed.fromMs }
-  const counter = counterOfUse(edges, before)
-  const used = readingsOf(edges, counter, before).filter(({ count }) => count > 0)
-  const healthyMs = used.map(({ endMs }) => endMs)
-  const latest = healthyMs.slice(-policy.latestUses)
-  const gapMs = longestGapMs(latest)
-  const longestPauseMs = policy.jitterFactor * gapMs
-  // Ignore a dependency that was no longer in use when the fault began, because the service needed it only at startup.
-  if (latest.length <= 1 || disturbed.fromMs - latest.at(-1)! > longestPauseMs) return null
+  const use = findRecurringUse(service, edges, disturbed.fromMs)
+  if (use === null) return null
 
+  const { counter, used, gapMs } = use
+  const healthyMs = used.map(({ endMs }) => endMs)
+  const longestPauseMs = policy.jitterFactor * gapMs
   const counts = used.map(({ count }) => count)
   const residual = map.isStore(name) ? 0 : residualOf(edges, counts, scene)
   const usesIn = (span: Span) => readingsOf(edges, counter, span).filter(({ count }) => count > residual)

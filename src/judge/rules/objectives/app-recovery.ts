@@ -1,7 +1,6 @@
 // How an app recovered from each emulated database failover, and from each other fault that the plan waits out.
 import { hasBacklog } from '#judge/measure/services/backlog.ts'
-import { isExercised, isOnlyPolled } from '#judge/measure/services/exercised.ts'
-import { isOfDatabase, isOfOptionalStores, isOfSoleDatabase, nameOfStore } from '#schema/faults/database-failover.ts'
+import { isOfOptionalStores, isOfSoleDatabase, nameOfStore } from '#schema/faults/database-failover.ts'
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
@@ -15,7 +14,6 @@ import {
   bypassDatabase,
   countMisses,
   downtimeOf,
-  isNeededByRequests,
   readsBypassDatabase,
   sentWhileDown,
 } from '../../measure/history/downtime.ts'
@@ -181,7 +179,7 @@ function judgeEvidence(drill: Drill, recovery: AppRecovery): Outcome {
     return missesSince(drill.context.load.toMs - policy.windowMs) > 0 ? whileDown(fault, doubt) : doubt
   }
   if (fault.returnsBeforeHeal) {
-    const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, fault, healMs)
+    const doubt = findRequestDoubt(drill, fault) ?? findRecoveryDoubt(drill, fault, healMs)
     if (doubt !== null) return unknown(`${time}, but ${doubt}`)
   }
   if (compareWithLimit(timing, limitMs) === 'within') return pass(time)
@@ -251,8 +249,6 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
     findDisruption(drill, down, `while ${store} was down`) ??
     findDisruption(drill, { fromMs: backMs, toMs: incident.untilMs }, `after ${store} returned`)
   if (disruption !== null) return disruption
-  const doubt = findTrafficDoubt(drill, fault)
-  if (doubt !== null) return unknown(doubt)
   // Count only the requests sent well before the store's return. A later one would be fast enough even if it had waited
   // for the store, and so proves nothing.
   const patienceMs = Math.min(thresholds.p99Ms, record.runbook.load.timeout)
@@ -266,30 +262,11 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
 }
 
 /**
- * Describes why the fault may not have tested the app; null if it did. Failed requests prove that it did. Otherwise the
- * traffic is checked, because no request fails if only a worker uses the dependency, or if the app has a fallback.
+ * Describes why the requests do not show that they need the app's only database; null if they do. Other dependencies
+ * may serve only a worker, so `fault-tested` judges them by their traffic.
  */
-function findUseDoubt(drill: Drill, fault: FaultRecord): string | null {
-  // The packets that a link's fault has matched are judged by `fault-tested`, or by the cells of a map.
-  if (fault.matchedPackets !== undefined) return null
-  if (isOfSoleDatabase(fault)) return findRequestDoubt(drill, fault)
-  const isNeeded = isOfDatabase(fault)
-    ? findRequestDoubt(drill, fault) === null
-    : isNeededByRequests(drill.context, fault)
-  return isNeeded ? null : findTrafficDoubt(drill, fault)
-}
-
-/** Describes why the traffic does not show that the fault tested the app; null if it does. */
-function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null {
-  const store = fault.store!.service
-  const isReached = isExercised(context.record, store)
-  if (isReached === null) return `the traffic to ${store} could not be counted`
-  if (isReached && !isOnlyPolled(context.record, store)) return null
-  return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "dependencies"`
-}
-
-/** Describes why the requests do not show that they need a database; null if they do. */
 function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null {
+  if (fault.matchedPackets !== undefined || !isOfSoleDatabase(fault)) return null
   const { record, account } = context
   const operations = [...context.operations, ...account.probes].filter(({ shed }) => !shed)
   const down = downtimeOf(context, fault)

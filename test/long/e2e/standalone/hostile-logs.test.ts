@@ -22,7 +22,7 @@ void test('a flood, binary data, escapes, HTML and a disabled log break neither 
     problems.map(({ status, reason }) => `${status}: ${reason}`),
     [
       'unknown: the log of silent could not be read; use a logging driver that Docker can read',
-      'unknown: the fault "kill" tested nothing, because no request used hostile; add a request that does, or choose another target',
+      'unknown: the fault "kill" tested nothing, because no request or recurring job used hostile; add a request that does, or choose another target',
     ],
   )
   const folder = await findDrill('drills', journal.drill)
