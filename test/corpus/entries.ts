@@ -382,6 +382,11 @@ export const entries: readonly Entry[] = [
     cause: /cannot execute CREATE TABLE in a read-only transaction.*pilot-light/,
     why: 'The app runs its migration at each start, and exits because the replica refuses it.',
   }),
+  standby('quits', 'quits', {
+    verdict: 'fail',
+    caughtBy: /^standby-starts .*scheduler-b.* exited/,
+    why: 'On a replica, the scheduler exits after 6 s with status 0, and has no restart policy.',
+  }),
   watch('failover', {
     verdict: 'pass',
     why: 'The primary stops cleanly, and its standby is promoted and gets the name within the RTO.',

@@ -52,8 +52,9 @@ export function doubtsOf(journal: Journal): readonly RuleResult[] {
 }
 
 /** Whether the drill was interrupted before its first fault. Its other results then only reflect that interruption. */
-export function hasNotBegun({ verdict, interruption, faults, topology }: Journal): boolean {
-  return verdict === 'unknown' && interruption !== null && faults.length === 0 && !topology.external
+export function hasNotBegun({ verdict, interruption, faults, incidents, topology }: Journal): boolean {
+  const hasResult = verdict === 'fail' && incidents.length > 0
+  return !hasResult && interruption !== null && faults.length === 0 && !topology.external
 }
 
 function reasonsOf(journals: readonly Journal[], ids: readonly string[]): readonly string[] {

@@ -170,7 +170,8 @@ function doubtRows(journal: Journal): readonly Row[] {
 }
 
 function problemRows(journal: Journal): readonly Row[] {
-  const rows = hasNotBegun(journal) ? [] : statementsOf(journal).problems.map(rowOf)
+  const { problems } = statementsOf(journal)
+  const rows = (hasNotBegun(journal) ? problems.filter(({ status }) => status === 'fail') : problems).map(rowOf)
   if (journal.interruption === null) return rows
   const early: Row = { level: 'unknown', label: 'ended early', text: journal.interruption }
   return journal.verdict === 'fail' ? [...rows, early] : [early, ...rows]

@@ -51,7 +51,7 @@ export type AppRestart = z.infer<typeof appRestart>
 const standbyLookup = z.object({ caller: z.string(), host: z.string(), fromMs: z.number(), toMs: z.number() })
 export type StandbyLookup = z.infer<typeof standbyLookup>
 
-/** A service of region b that did not start on the replica. */
+/** A service of region b that did not start, or did not keep running. */
 export const standbyFailure = z.object({
   /** A clause, such as `app-b.b exited`. */
   problem: z.string(),

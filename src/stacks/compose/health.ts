@@ -1,10 +1,12 @@
 // Determines the roles of a compose stack's members, and whether the stack is healthy.
 import type { Member } from '#schema/topology/data-set.ts'
 import { type Peers, rolesReply } from '#schema/load/driver.ts'
+import { regionA } from '#schema/topology/second-region.ts'
 import { messageOf } from '#util/errors.ts'
 import { type ContainerFacts, includesTarget, type Target, targetName, wanTarget } from '#schema/topology/service.ts'
 import type { ContainerWorld } from '#stacks/plugin.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
+import { listStandbyApps } from './second-region/idle.ts'
 import { readRegionState } from './second-region/state.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 
@@ -86,16 +88,24 @@ function containerProblem(isJob: boolean, facts: ContainerFacts | undefined): st
   return health === 'healthy' ? null : 'has not passed its health check'
 }
 
+/** The apps of region b that have exited, and that no restart policy will start again. */
+export function findExitedStandbyApps(topology: ComposeTopology, containers: readonly ContainerFacts[]) {
+  return listStandbyApps(topology).filter((app) => findContainer(containers, app)?.state === 'exited')
+}
+
 /**
  * The services that should run: all but the dormant ones that have never run, and those that the operator of a second
- * region keeps stopped.
+ * region keeps stopped. An app that has exited in the standby does not keep a drill from starting, which reports it.
  */
 export async function listExpectedServices(world: ComposeWorld, containers: readonly ContainerFacts[]) {
   const services = composeServices(world.topology)
   if (world.topology.secondRegion === undefined)
     return services.filter((service) => !service.isDormant || findContainer(containers, service)?.state !== 'created')
-  const { stopped } = await readRegionState(world)
-  return services.filter(({ service }) => !stopped.includes(service))
+  const { stopped, primary } = await readRegionState(world)
+  const exited = primary === regionA ? findExitedStandbyApps(world.topology, containers) : []
+  return services
+    .filter(({ service }) => !stopped.includes(service))
+    .filter((target) => !includesTarget(exited, target))
 }
 
 /**

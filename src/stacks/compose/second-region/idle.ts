@@ -1,5 +1,5 @@
 // The rule that a standby without users does no work outside its region. Pure.
-import { type AnalysisInput, fail, type Outcome, pass, type Rule, unknown } from '#stacks/plugin.ts'
+import { type AnalysisInput, fail, pass, type Rule, unknown } from '#stacks/plugin.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { commandStep, commandStepKind } from '#schema/record/timeline.ts'
 import { type CallerTraffic, type Flow, loadClients } from '#schema/record/traffic.ts'
@@ -16,15 +16,18 @@ export const startupMs = 5000
 const maxLoadingMs = 15_000
 /** The callers' lookups are recorded by name, so their queries to the WAN's DNS server are not counted again. */
 const dnsPort = 53
-const withoutUsers = `While region ${regionB} had no users`
 
-/** The user's services in region b. Those that share a network namespace are represented by its owner. */
+/** The user's services in region b, except for the replicas. */
 export function listStandbyApps({ instances, secondRegion }: ComposeTopology): readonly Instance[] {
   const replicas = secondRegion!.replicated.map(twinOf)
   return instances.filter(
-    ({ site, service, networkOwner, isGenerated }) =>
-      site === regionB && service === networkOwner && !isGenerated && !replicas.includes(service),
+    ({ site, service, isGenerated }) => site === regionB && !isGenerated && !replicas.includes(service),
   )
+}
+
+/** Services that share a network namespace are represented by its owner. */
+export function listStandbyCallers(topology: ComposeTopology): readonly Instance[] {
+  return listStandbyApps(topology).filter(({ service, networkOwner }) => service === networkOwner)
 }
 
 /** A period in which region b runs the app without users. It begins when the app is ready. */
@@ -84,12 +87,9 @@ function calleesOf({ topology, record }: Input, traffic: CallerTraffic, span: Sp
   return [...called, ...blocked.map(([address]) => address), ...lookedUp.map(({ host }) => host)]
 }
 
-/** Null if the service's traffic was not counted. */
-function findCallees(input: Input, service: string): readonly string[] | null {
-  const { traffic = [], services } = input.record.evidence
-  const counted = traffic.find(({ caller, endsMs }) => caller === service && endsMs.length > 0)
-  if (counted === undefined) return null
-  const runningSinceMs = services!.services.find(({ name }) => name === service)?.sinceMs ?? 0
+function findCallees(input: Input, counted: CallerTraffic): readonly string[] {
+  const { services } = input.record.evidence.services!
+  const runningSinceMs = services.find(({ name }) => name === counted.caller)?.sinceMs ?? 0
   // The pods send probes to the load clients.
   const sent = { ...counted, flows: counted.flows.filter(({ callee }) => callee !== loadClients) }
   const callees = idlePeriodsOf(input).flatMap((period) =>
@@ -98,29 +98,24 @@ function findCallees(input: Input, service: string): readonly string[] | null {
   return [...new Set(callees)]
 }
 
-function judgeServices(input: Input): readonly Outcome[] {
-  const { instances, accept } = input.topology
-  const parts = accept?.parts ?? []
-  const outcomes: Outcome[] = []
-  const working: { readonly original: string; readonly calls: string }[] = []
-  for (const { service } of listStandbyApps(input.topology)) {
-    const original = instances.find((instance) => twinOf(instance.service) === service)!.service
-    const callees = findCallees(input, service)
-    if (callees === null && !parts.includes(original))
-      outcomes.push(
-        unknown(`the traffic of ${service} was not counted. To accept that, list ${original} under accept.parts`),
-      )
-    if (callees === null || callees.length === 0) continue
-    const calls = `${service} called ${formatList(callees)}`
-    if (parts.includes(original))
-      outcomes.push({ status: 'warning', reason: `${withoutUsers}, ${calls}. The topology accepts that.` })
-    else working.push({ original, calls })
-  }
-  if (working.length === 0) return outcomes
-  const line = `accept: { parts: [${[...parts, ...working.map(({ original }) => original)].join(', ')}] }`
-  const problem = `${withoutUsers}, ${formatList(working.map(({ calls }) => calls))}, so the same work may be done twice`
-  return [...outcomes, fail(`${problem}. Do it only in the primary region, or state in the topology: \`${line}\``)]
+interface Work {
+  /** The name of the service in the user's files. */
+  readonly original: string
+  readonly calls: string
 }
+
+function findWork(input: Input, traffic: readonly CallerTraffic[]): readonly Work[] {
+  return traffic
+    .map((counted) => ({ caller: counted.caller, callees: findCallees(input, counted) }))
+    .filter(({ callees }) => callees.length > 0)
+    .map(({ caller, callees }) => ({
+      original: input.topology.instances.find(({ service }) => twinOf(service) === caller)!.service,
+      calls: `${caller} called ${formatList(callees)}`,
+    }))
+}
+
+const describeWork = (work: readonly Work[]): string =>
+  `While region ${regionB} had no users, ${formatList(work.map(({ calls }) => calls))}`
 
 export const standbyIdle: Rule<Input> = {
   id: 'standby-idle',
@@ -134,9 +129,20 @@ export const standbyIdle: Rule<Input> = {
       ? null
       : 'no second region runs the app without users',
   judge(input) {
-    if (input.record.evidence.services === undefined) return unknown('the traffic of the services was not recorded')
-    const outcomes = judgeServices(input)
-    if (outcomes.length > 0) return outcomes
+    const callers = listStandbyCallers(input.topology).map(({ service }) => service)
+    const { traffic = [] } = input.record.evidence
+    const counted = traffic.filter(({ caller, endsMs }) => callers.includes(caller) && endsMs.length > 0)
+    if (counted.length < callers.length)
+      return unknown(`the traffic of region ${regionB} could not be counted; use a kernel with nftables`)
+    const parts = input.topology.accept?.parts ?? []
+    const work = findWork(input, counted)
+    const open = work.filter(({ original }) => !parts.includes(original))
+    const line = `accept: { parts: [${[...parts, ...open.map(({ original }) => original)].join(', ')}] }`
+    if (open.length > 0)
+      return fail(
+        `${describeWork(open)}, so the same work may be done twice. Do it only in the primary region, or state in the topology: \`${line}\``,
+      )
+    if (work.length > 0) return { status: 'warning', reason: `${describeWork(work)}. The topology accepts that.` }
     const idleMs = sum(idlePeriodsOf(input).map(({ fromMs, toMs }) => toMs - fromMs))
     return pass(`region ${regionB} called nothing outside itself in ${formatMs(idleMs)} without users`)
   },

@@ -17,15 +17,13 @@ import { dataSetName } from '../steering.ts'
 import type { Instance } from '../topology.ts'
 import { copierOf, dumperOf, writerOf, writerTargetFile } from './generate.ts'
 import { instanceIn, ReplicatedStore, runIn } from './replicas.ts'
-import { StandbyFailed } from './standby-start.ts'
+import { readStandbyFailure } from './standby-observer.ts'
 import { readRegionState, type RegionState, writeRegionState } from './state.ts'
 
 /** The time allowed for a copier's rsync daemon to listen, and for a power loss to finish its kills. */
 const retryMs = 10_000
 /** The time for workers to finish their jobs before a planned move, with and without a way to count them. */
 const drainMs = { counted: 30_000, uncounted: 2000 }
-/** Enough lines of a log to have an error above its stack trace. */
-const logLines = 100
 
 const otherRegion = (region: Region): Region => (region === regionA ? regionB : regionA)
 const namesOf = (instances: readonly Instance[]): string[] => instances.map(({ service }) => service)
@@ -54,7 +52,7 @@ export class RegionOperator {
   }
 
   /**
-   * Gives a new world its standby. If the app does not start on the replica, the world is usable without it, so that a
+   * Gives a new world its standby. If the app does not start there, the world is usable without it, so that a
    * drill can report that. @throws EnvironmentError
    */
   async createStandby(): Promise<StandbyFailure | undefined> {
@@ -62,9 +60,9 @@ export class RegionOperator {
     try {
       await this.#makeStandby()
     } catch (error) {
-      if (!(error instanceof StandbyFailed) || this.#plan.pattern !== 'active-passive') throw error
+      if (!(error instanceof StartFailed)) throw error
+      await this.#save({ standbyFailure: await readStandbyFailure(this.#world, error.instance, error.message) })
       await this.#stop([...this.#appsIn(regionB), ...this.#jobsIn(regionB)], 0)
-      await this.#save({ standbyFailure: error.failure })
     }
     return this.#state.standbyFailure
   }
@@ -139,11 +137,7 @@ export class RegionOperator {
     await this.#save({ hasStandby: true })
     if (pattern === 'backup' || pattern === 'pilot-light') return
     if (pattern === 'one-writer') await this.#pointWritersAt(regionA)
-    await this.#startApps(regionB, { mustStayUp: true }).catch(async (error: unknown) => {
-      if (!(error instanceof StartFailed)) throw error
-      const log = (await this.#world.logs(error.instance, logLines)).split('\n').filter(Boolean)
-      throw new StandbyFailed({ problem: error.message, log }, pattern)
-    })
+    await this.#startApps(regionB, { mustStayUp: true })
     // Catching up fails if the app has written to a replica, as an administrator of MariaDB can.
     if (pattern === 'active-passive') for (const store of this.#stores) await store.catchUp(regionA, regionB)
     if (pattern !== 'one-writer') return

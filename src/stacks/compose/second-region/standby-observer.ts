@@ -1,17 +1,30 @@
 // Observes region b while it is the standby: its start, its memory, and the hosts outside the regions that it calls.
 import type { Observation, ObserverScope } from '#stacks/plugin.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import type { Evidence, StandbyLookup } from '#schema/record/evidence.ts'
+import type { Evidence, StandbyFailure, StandbyLookup } from '#schema/record/evidence.ts'
 import { regionB } from '#schema/topology/second-region.ts'
-import { includesTarget } from '#schema/topology/service.ts'
+import { includesTarget, type Target, targetName } from '#schema/topology/service.ts'
 import { waitUntil } from '#util/wait.ts'
-import type { ComposeWorld } from '../health.ts'
-import { listStandbyApps } from './idle.ts'
+import { type ComposeWorld, findExitedStandbyApps } from '../health.ts'
+import { listStandbyCallers } from './idle.ts'
 import { readRegionState } from './state.ts'
 
 /** Long enough for a startup, and then one run of a job that runs each minute, which is cron's shortest interval. */
 const idleWatchMs = 70_000
 const pollMs = 1000
+/** Enough lines of a log to have an error above its stack trace. */
+const logLines = 100
+
+export async function readStandbyFailure(world: ComposeWorld, app: Target, problem: string): Promise<StandbyFailure> {
+  return { problem, log: (await world.logs(app, logLines)).split('\n').filter(Boolean) }
+}
+
+/** Finds an app that exited after it had started. Call it before any fault or command, which may stop apps too. */
+async function findLateExit(world: ComposeWorld, stopped: readonly string[]): Promise<StandbyFailure | undefined> {
+  const exited = findExitedStandbyApps(world.topology, await world.containers())
+  const app = exited.find(({ service }) => !stopped.includes(service))
+  return app && readStandbyFailure(world, app, `${targetName(app)} exited`)
+}
 
 async function measureMemory(world: ComposeWorld): Promise<Evidence['standby']> {
   const own = world.topology.instances.filter(({ site }) => site === regionB)
@@ -37,10 +50,12 @@ export async function observeStandby(scope: ObserverScope): Promise<Observation 
   const { secondRegion } = world.topology
   if (secondRegion === undefined) return undefined
   const standby = await measureMemory(world)
-  const { standbyFailure } = await readRegionState(world)
+  const state = await readRegionState(world)
+  let { standbyFailure } = state
+  let isUndisturbed = true
   const outsideServices = await readOutsideServices(world)
   const callers = new Map<string, string>()
-  for (const app of listStandbyApps(world.topology))
+  for (const app of listStandbyCallers(world.topology))
     for (const address of await world.wan.readAddresses([app])) callers.set(address, app.service)
 
   const lookups: StandbyLookup[] = []
@@ -60,19 +75,21 @@ export async function observeStandby(scope: ObserverScope): Promise<Observation 
       counts.set(key, count)
     }
     readMs = beganMs
+    if (isUndisturbed) standbyFailure ??= await findLateExit(world, state.stopped)
     return { standby, standbyFailure, standbyCalls: { outsideServices, lookups: [...lookups] } }
   }
 
   async function watchIdleStandby(): Promise<readonly string[]> {
     await read()
-    return readMs < idleWatchMs ? [`${Math.ceil((idleWatchMs - readMs) / 1000)} s left`] : []
+    const isOver = readMs >= idleWatchMs || standbyFailure !== undefined
+    return isOver ? [] : [`${Math.ceil((idleWatchMs - readMs) / 1000)} s left`]
   }
   await read()
   return {
     read,
-    readBeforeStep: read,
+    readBeforeStep: () => read().finally(() => (isUndisturbed = false)),
     async readBeforeMethod() {
-      if (secondRegion.pattern === 'active-passive' && standbyFailure === undefined)
+      if (secondRegion.pattern === 'active-passive')
         await scope.progress.step(`Watch region ${regionB} for background work`, (note) =>
           waitUntil(watchIdleStandby, idleWatchMs, scope.signal, note, pollMs),
         )

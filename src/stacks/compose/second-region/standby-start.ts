@@ -4,33 +4,24 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 import type { StandbyFailure } from '#schema/record/evidence.ts'
 import { regionB, type RegionPattern } from '#schema/topology/second-region.ts'
 import { targetName } from '#schema/topology/service.ts'
-import { EnvironmentError } from '#util/errors.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { ComposeTopology } from '../topology.ts'
 
 type Input = AnalysisInput<ComposeTopology>
 
 const maxQuotedLength = 300
+const runningPatterns = new Set<RegionPattern | undefined>(['active-passive', 'one-writer'])
 
 function describeFailure({ problem, log }: StandbyFailure, pattern: RegionPattern): string {
   const line = log.findLast(isErrorLine) ?? log.at(-1)
-  const sentences = [`the standby in region ${regionB} did not start, because ${problem}`]
+  const sentences = [`the app cannot run in region ${regionB}, because ${problem}`]
   if (line !== undefined) sentences.push(`It logged ${quoteOutput(line.slice(0, maxQuotedLength))}`)
   if (pattern === 'active-passive')
     sentences.push(
-      'An app that writes while it starts, as in a migration, cannot run on a read-only replica',
-      'Move that to "setup", or use the pattern pilot-light',
+      'A read-only replica refuses writes, such as those of a migration',
+      'Move them to "setup", make the service wait until its region is the primary, or use the pattern pilot-light',
     )
   return sentences.join('. ')
-}
-
-export class StandbyFailed extends EnvironmentError {
-  readonly failure: StandbyFailure
-
-  constructor(failure: StandbyFailure, pattern: RegionPattern) {
-    super(describeFailure(failure, pattern))
-    this.failure = failure
-  }
 }
 
 /** Finds a service that counted as started, but then crashed again after a restart, before any fault or command. */
@@ -53,12 +44,12 @@ function findLateFailure({ topology, record }: Input): StandbyFailure | undefine
 export const standbyStarts: Rule<Input> = {
   id: 'standby-starts',
   kind: 'liveness',
-  summary: 'The app starts in a standby region, on a read-only replica.',
+  summary: 'If the second region runs the app, each of its services starts and keeps running until the first fault.',
   remedy: 'Move the writes of its startup to `setup`, or use the pattern `pilot-light`.',
   excusedBy: [],
   isIndependentOfLoad: true,
   notApplicable: ({ topology }) =>
-    topology.secondRegion?.pattern === 'active-passive' ? null : 'no second region runs the app on a replica',
+    runningPatterns.has(topology.secondRegion?.pattern) ? null : 'no second region runs the app',
   judge(input) {
     const failure = input.record.evidence.standbyFailure ?? findLateFailure(input)
     if (failure === undefined) return pass(`the app started in region ${regionB}`)
