@@ -309,6 +309,11 @@ export const entries: readonly Entry[] = [
     why: 'Every request uses the database, and the pool reconnects once it is back.',
   }),
   {
+    name: 'late-routes',
+    command: ['run', `${notes}/kill.yaml`, '--topology', 'test/fixtures/late-routes/topology.yaml', '--set', 'service=app'],
+    truth: { verdict: 'pass', why: 'The restarted app answers every request with 404 for 3 s, but no key is missing.' },
+  },
+  {
     name: 'harmless-fault',
     runbook: `${notes}/harmless-fault.yaml`,
     command: ['run', '--topology', `${notes}/topology.yaml`],
