@@ -310,7 +310,14 @@ export const entries: readonly Entry[] = [
   }),
   {
     name: 'late-routes',
-    command: ['run', `${notes}/kill.yaml`, '--topology', 'test/fixtures/late-routes/topology.yaml', '--set', 'service=app'],
+    command: [
+      'run',
+      `${notes}/kill.yaml`,
+      '--topology',
+      'test/fixtures/late-routes/topology.yaml',
+      '--set',
+      'service=app',
+    ],
     truth: { verdict: 'pass', why: 'The restarted app answers every request with 404 for 3 s, but no key is missing.' },
   },
   {

@@ -11,7 +11,10 @@ const neededWakeups = 3
 const maxRounds = 40
 const roundMs = 3
 
-/** Only a superuser may read /proc, a standby rejects NOTIFY, and Postgres 19 wakes only the channel's listeners. */
+/**
+ * Only a superuser may read /proc, a standby rejects NOTIFY, and Postgres 19 wakes only the channel's listeners
+ * (https://postgr.es/c/282b1cde9).
+ */
 const listTestableDatabases = `SELECT DISTINCT datname FROM pg_stat_activity
   WHERE client_port > 0 AND backend_type = 'client backend' AND current_setting('is_superuser')::bool
     AND NOT pg_is_in_recovery() AND current_setting('server_version_num')::int < 190000`
