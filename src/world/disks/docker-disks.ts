@@ -97,8 +97,9 @@ export class DockerDisks implements Disks {
       const { Mounts } = writer.HostConfig
       if (Mounts?.some((mount) => mount.Target === path && mount.VolumeOptions?.NoCopy)) continue
       // Fill the wiped volume from the image again by creating and removing a container. Only then does Docker copy the
-      // image's files and their owner to an empty volume.
-      const HostConfig = { Binds: [`${volumeName(this.#world, name)}:${path}`] }
+      // image's files and their owner to an empty volume. The container needs the writer's other mounts, because the
+      // image of a snapshot may declare even a mounted file as a volume, which Docker then cannot create.
+      const HostConfig = { Binds: [`${volumeName(this.#world, name)}:${path}`], VolumesFrom: [id] }
       const Labels = { [worldLabel]: this.#world, [roleLabel]: 'job' }
       const Image = await findImageOf(this.#docker, writer)
       await remove(await this.#docker.createContainer({ Image, Cmd: ['never-started'], Labels, HostConfig }))
