@@ -99,15 +99,14 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
       const { context, starvation } = drill
       if (miss.kind === 'delay') {
         const overdue = { fromMs: miss.toMs - miss.excessMs, toMs: miss.toMs }
-        if (miss.outage === 'ongoing' && failsAfterServing(context, overdue)) return null
+        if (miss.outage?.isOngoing && failsAfterServing(context, overdue)) return null
         // Short waits can keep requests slow for much longer than their sum.
         return starvation.excuse(miss, miss.excessMs) ?? (miss.outage ? explainLateRecovery(drill, overdue) : null)
       }
       if (miss.kind === 'outage') {
         if (isOutageExplained(context, miss, (operation) => starvation.explains(operation)))
           return `CPU starvation can explain its slow requests and timeouts: ${reduceLoadHint}`
-        const mayBeStarting = miss.isLateRecovery && !failsAfterServing(context, miss)
-        return (mayBeStarting ? explainLateRecovery(drill, miss) : null) ?? explainStalledDns(context.record, miss)
+        return explainStalledDns(context.record, miss)
       }
       if (miss.kind === 'event') return null
       const remaining = miss.operations.filter((operation) => !starvation.explains(operation))

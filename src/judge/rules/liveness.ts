@@ -127,7 +127,7 @@ function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOf
   const { rto } = context.record.runbook.objectives
   const dueMs = cause.t0Ms + (rto ?? 0)
   const { toMs } = context.load
-  const overdue: Miss = { kind: 'outage', fromMs: dueMs, toMs, isLateRecovery: true }
+  const overdue: Miss = { kind: 'delay', fromMs: dueMs, toMs, excessMs: toMs - dueMs, outage: { isOngoing: true } }
   // If service had returned, only the operations of the last outage fail this rule, so only they need an excuse.
   const missIn = (area: Area): Miss => {
     const last = context.availability.get(area)?.series.badPeriods(dueMs, toMs).at(-1)

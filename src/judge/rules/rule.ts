@@ -79,7 +79,7 @@ export type Miss = Span &
         /** The time from which the miss was certain, so that a later loss of a host cannot explain it. */
         readonly certainMs?: number
         /** Set if the delay is an outage, which lasts for as long as operations fail or are slow. */
-        readonly outage?: 'ended' | 'ongoing'
+        readonly outage?: { readonly isOngoing: boolean }
       }
     | {
         /** Too many operations failed or were slow. */
@@ -89,11 +89,7 @@ export type Miss = Span &
         readonly isTolerable: (remaining: readonly ClientOperation[]) => boolean
       }
     /** Service was down. */
-    | {
-        readonly kind: 'outage'
-        /** Set if the outage had a cause, and the miss is only that it did not end in time. */
-        readonly isLateRecovery?: true
-      }
+    | { readonly kind: 'outage' }
     /** Something that slowness cannot cause, such as a crash or a lost write. */
     | { readonly kind: 'event' }
   )

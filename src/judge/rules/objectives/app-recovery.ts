@@ -138,7 +138,7 @@ function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
     if (down.names.length > 0) defectNames = down.names.map((name) => `request ${name} does not recover`)
     if (!fault.crash?.isEmpty && hasBacklog(drill.context.record, fault)) details.push(backlogHint)
     const toMs = backMs + timing.lowMs
-    const outage = timing.ongoingOutageMs === null ? 'ended' : 'ongoing'
+    const outage = { isOngoing: timing.ongoingOutageMs !== null }
     misses.push({ kind: 'delay', fromMs: backMs, toMs, excessMs: toMs - dueMs, outage })
   }
   // A recovery in time must not hide the reason for the failure.

@@ -172,7 +172,7 @@ function lateRecovery(
 ): Miss {
   const certainMs = firstWrite.lowMs > heldMs + limitMs ? t0Ms + heldMs + limitMs : Infinity
   const toMs = Math.min(t0Ms + tookMs, load.toMs)
-  const outage = restored.ongoingOutageMs === null ? 'ended' : 'ongoing'
+  const outage = { isOngoing: restored.ongoingOutageMs !== null }
   return { kind: 'delay', fromMs: t0Ms + heldMs, toMs, excessMs, certainMs, outage }
 }
 

@@ -56,7 +56,7 @@ function judgeReturn({ area, healMs, afterHeal }: RegionReturn, limitMs: number)
   const state = ms === null ? `not back ${formatMs(lowMs)}` : `served again ${formatTiming(afterHeal)}`
   const text = `the clients in ${area} were ${state} after the heal`
   const comparison = compareWithLimit(afterHeal, limitMs)
-  const outage = ms === null ? 'ongoing' : 'ended'
+  const outage = { isOngoing: ms === null }
   if (comparison === 'above')
     return fail(text, [{ kind: 'delay', fromMs: healMs, toMs: healMs + lowMs, excessMs: lowMs - limitMs, outage }])
   return comparison === 'within' ? pass(text) : unknown(afterHeal.doubt ? `${text}; ${afterHeal.doubt}` : text)
