@@ -49,12 +49,9 @@ const requests = [calls('load clients', 'app', underLoad), calls('load clients',
 
 const standbyCalls = { outsideServices: { '10.0.1.9': 'feeds', '10.0.2.9': 'feeds' } }
 
-function journalOf(
-  pattern: RegionPattern,
-  { traffic = requests, errors = [] as object[], appState = {} } = {},
-): Journal {
+function journalOf(pattern: RegionPattern, { traffic = requests, appState = {} } = {}): Journal {
   const names = ['app', 'worker', 'db'].flatMap((name) => [name, `${name}-b`])
-  const services = names.map((name) => ({ name, sinceMs: -30_000, errors: name === 'db-b' ? errors : [] }))
+  const services = names.map((name) => ({ name, sinceMs: -30_000, errors: [] }))
   const input = {
     topology: {
       secondRegion: { pattern, replicated: ['db'] },
@@ -139,13 +136,4 @@ void test("firedrill's crawl of the pages is no background work", () => {
   const traffic = [...requests, calls('app', 'feeds', [1, 2]), calls('app-b', 'feeds', [1, 2])]
   assert.equal(journalOf('one-writer', { traffic }).regions!.background.length, 1)
   assert.deepEqual(journalOf('one-writer', { traffic, appState: { collectedMs: 2000 } }).regions!.background, [])
-})
-
-void test("an idle standby's writes exclude firedrill's probe and the time after the fault", () => {
-  const refusal = 'ERROR:  cannot execute UPDATE in a read-only transaction'
-  const find = (text: string, atMs: number) =>
-    factOf(journalOf('active-passive', { errors: [{ text, bursts: [[atMs, 2]] }] }), 'idle writes')
-  assert.match(find(refusal, -5000)!, /db-b logged this 2 times: ‹ERROR/)
-  assert.equal(find(refusal, 45_000), undefined)
-  assert.equal(find('ERROR:  cannot execute pg_current_xact_id() during recovery', -5000), undefined)
 })

@@ -101,17 +101,8 @@ function standbyFacts(results: RegionResults): readonly Fact[] {
 
 /** The effects of running the app in both regions at once. */
 export function sideEffectFacts(results: RegionResults | undefined): readonly Fact[] {
-  if (results === undefined) return []
-  const { background, backgroundObservedMs, refusedWrites } = results
-  const facts: Fact[] = []
-  if (backgroundObservedMs !== undefined)
-    facts.push({ label: 'Background', text: describeBackground(background, backgroundObservedMs) })
-  if (refusedWrites.length > 0) {
-    const { service, text: line, count } = refusedWrites.toSorted((left, right) => right.count - left.count)[0]!
-    const text = `Without users, region ${regionB} tried to write to its replica. ${service} logged this ${formatCount(count, 'time')}: ${line}`
-    facts.push({ level: 'warning', label: 'idle writes', text })
-  }
-  return facts
+  if (results?.backgroundObservedMs === undefined) return []
+  return [{ label: 'Background', text: describeBackground(results.background, results.backgroundObservedMs) }]
 }
 
 /** Describes each failback. Failovers and switchovers are left out, because the RTO already describes them. */

@@ -64,7 +64,7 @@ void test('the chart does not count the preparation of a failback as an outage',
     { title: '', kind: 'measured', fromMs: 501, toMs: 1000, unsuccessful: 3 },
   ] as const
   const moves = [{ command: 'failback', incident: 'failback', steps, interruptedMs: 499 }] as const
-  const regions = { moves, latencies: [], background: [], refusedWrites: [] }
+  const regions = { moves, latencies: [], background: [] }
   const data = timelineData(await inputWith({ journal: { ...journal, incidents, regions } }))
   assert.equal(data.phases.map(({ text }) => text).join(), 'drain')
   assert.equal(data.marks.find(({ kind }) => kind === 'recovery')?.text, 'serving again')

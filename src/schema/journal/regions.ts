@@ -52,7 +52,5 @@ export const regionResults = z.object({
     .readonly(),
   /** The time under load in which background work was looked for. A job that runs less often may be missing. */
   backgroundObservedMs: z.number().optional(),
-  /** The errors with which a standby without users logged a refused write. They are untrusted. */
-  refusedWrites: z.array(z.object({ service: z.string(), text: z.string(), count: z.int() })).readonly(),
 })
 export type RegionResults = z.infer<typeof regionResults>

@@ -8,10 +8,9 @@ import {
   withoutCrawl,
 } from '#stacks/plugin.ts'
 import type { RegionResults } from '#schema/journal/regions.ts'
-import { regionB, twinOf } from '#schema/topology/second-region.ts'
+import { twinOf } from '#schema/topology/second-region.ts'
 import { loadClients } from '#schema/record/traffic.ts'
 import { median, sum } from '#util/distribution.ts'
-import { quoteOutput } from '#util/quoted-output.ts'
 import type { ComposeTopology } from '../topology.ts'
 import { startupMs } from './idle.ts'
 
@@ -19,8 +18,6 @@ type Input = AnalysisInput<ComposeTopology>
 
 /** If this many requests of each kind complete without a call to a service, the requests do not cause its calls. */
 const minSilentRequests = 5
-/** Matches the errors with which Postgres, MySQL and Redis refuse a write. Only Postgres also logs the error itself. */
-const refusedWrite = /in a read-only transaction|running with the --(super-)?read-only|READONLY You can't write/
 
 function latenciesOf({ operations }: Input, untilMs: number): RegionResults['latencies'] {
   const healthy = operations.filter(({ outcome, doneMs }) => outcome === 'ok' && doneMs < untilMs)
@@ -86,27 +83,16 @@ function backgroundOf(input: Input, untilMs: number): RegionResults['background'
     .filter(({ callees }) => callees.length > 0)
 }
 
-function refusedWritesOf({ topology, record }: Input, untilMs: number): RegionResults['refusedWrites'] {
-  const isInStandby = (name: string): boolean =>
-    topology.instances.some(({ service, site }) => service === name && site === regionB)
-  const services = record.evidence.services?.services.filter(({ name }) => isInStandby(name)) ?? []
-  return services.flatMap(({ name, errors }) =>
-    (errors ?? []).flatMap(({ text, bursts }) => {
-      const count = sum(bursts.flatMap(([atMs, lines]) => (atMs < untilMs ? lines : [])))
-      return count > 0 && refusedWrite.test(text) ? { service: name, text: quoteOutput(text), count } : []
-    }),
-  )
-}
-
 export function measureStandby(input: Input): Omit<RegionResults, 'moves'> {
   const { pattern } = input.topology.secondRegion!
   const untilMs = disturbanceOf(input.record)?.fromMs ?? Infinity
-  const observed = pattern === 'one-writer' ? input.record.evidence.services?.observed : undefined
+  const { standby, services } = input.record.evidence
+  if (pattern !== 'one-writer') return { standby, latencies: [], background: [] }
+  const observed = services?.observed
   return {
-    standby: input.record.evidence.standby,
-    latencies: pattern === 'one-writer' ? latenciesOf(input, untilMs) : [],
-    background: pattern === 'one-writer' ? backgroundOf(input, untilMs) : [],
+    standby,
+    latencies: latenciesOf(input, untilMs),
+    background: backgroundOf(input, untilMs),
     backgroundObservedMs: observed && Math.max(0, Math.min(untilMs, observed.toMs) - observed.fromMs),
-    refusedWrites: pattern === 'active-passive' ? refusedWritesOf(input, untilMs) : [],
   }
 }
