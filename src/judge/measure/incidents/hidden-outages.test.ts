@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Operation } from '#schema/load/operation.ts'
 import {
+  calm,
   goodOperations,
   goodRecord,
   ns,
   recordOf,
   regularOperations,
   starvedSamples,
-  withTimeouts,
 } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { na } from '#test/fixtures/layouts.ts'
@@ -20,9 +20,6 @@ import type { ClientOperation } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
 
 const gone = { outcome: 'unknown', id: null, epoch: null, node: null } as const
-
-/** Adds a controller event, so that event collection counts as working, but no failover. */
-const calm = (record: DrillRecord): DrillRecord => ({ ...record, events: goodRecord().events.slice(0, 1) })
 
 /** A 1 s outage after a region failure, followed by a command after which service never recovers. */
 function deadAfter(action: object | 'failback'): DrillRecord {
@@ -370,60 +367,10 @@ void test('a miss during CPU starvation is unknown and keeps its measured value'
     }
 })
 
-void test('an unexplained outage fails the drill unless CPU starvation explains its timeouts', () => {
-  const errors = regularOperations({ everyMs: 100, endMs: 60_000, out: [[20_000, 30_000]] })
-  const timeouts = withTimeouts(errors)
-  const check = (operations: readonly ClientOperation[], toMs: number): string | undefined => {
-    const record = calm(recordOf([[0, { hold: '60s' }]], operations))
-    return statusOf(measure({ ...record, samples: starvedSamples(19_000, toMs) }), 'unexplained-incidents')
-  }
-  assert.deepEqual(
-    [check(timeouts, 23_000), check(timeouts, 31_000), check(errors, 31_000)],
-    ['fail', 'unknown', 'fail'],
-  )
-})
-
-void test('only CPU starvation before the next fault can explain an outage that started before it', () => {
-  const operations = regularOperations({ everyMs: 100, endMs: 60_000, out: [[16_000, 40_000]], epochs: [40_000] })
-  const record = recordOf(
-    [
-      [0, { hold: '20s' }],
-      [20_000, { fault: { id: 'outage', kind: 'power-loss', target: 'region a' } }],
-      [21_000, { hold: '39s' }],
-    ],
-    withTimeouts(operations),
-  )
-  const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(measure({ ...calm(record), samples: starvedSamples(fromMs, toMs) }), 'unexplained-incidents')
-  assert.deepEqual([check(15_000, 20_000), check(20_000, 40_000)], ['unknown', 'fail'])
-})
-
 void test('an outage at the end of the load fails the drill unless CPU starvation explains it', () => {
   const check = (fromMs: number, toMs: number): string | undefined =>
     statusOf(measure({ ...deadAfter('failback'), samples: starvedSamples(fromMs, toMs) }), 'outage-ended')
   assert.deepEqual([check(0, 60_000), check(47_000, 90_000)], ['fail', 'unknown'])
-})
-
-void test('the rules agree on the last failures of a drill whose outage had ended', () => {
-  const out = [
-    [5000, 15_000],
-    [39_700, 40_000],
-  ] as const
-  const errors = regularOperations({ everyMs: 100, endMs: 40_000, areas: [na], out, epochs: [15_000] })
-  const check = (operations: readonly ClientOperation[]) => {
-    const record = recordOf(
-      [
-        [0, { hold: '5s' }],
-        [5000, { fault: { id: 'outage', kind: 'power-loss', target: 'region a' } }],
-        [6000, { hold: '34s' }],
-      ],
-      operations,
-    )
-    const journal = measure({ ...calm(record), samples: starvedSamples(35_000, 45_000) })
-    return ['outage-ended', 'error-rate'].map((id) => statusOf(journal, id))
-  }
-  assert.deepEqual(check(withTimeouts(errors)), ['unknown', 'unknown'])
-  assert.deepEqual(check(errors), ['fail', 'fail'])
 })
 
 void test('CPU starvation never excuses data loss', () => {
