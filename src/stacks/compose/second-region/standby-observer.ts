@@ -7,7 +7,7 @@ import { includesTarget, type Target, targetName } from '#schema/topology/servic
 import { waitUntil } from '#util/wait.ts'
 import { type ComposeWorld, findExitedStandbyApps } from '../health.ts'
 import { listStandbyCallers } from './idle.ts'
-import { readRegionState } from './state.ts'
+import { readRegionState, type RegionState, writeRegionState } from './state.ts'
 
 /** Long enough for a startup, and then one run of a job that runs each minute, which is cron's shortest interval. */
 const idleWatchMs = 70_000
@@ -19,11 +19,17 @@ export async function readStandbyFailure(world: ComposeWorld, app: Target, probl
   return { problem, log: (await world.logs(app, logLines)).split('\n').filter(Boolean) }
 }
 
-/** Finds an app that exited after it had started. Call it before any fault or command, which may stop apps too. */
-async function findLateExit(world: ComposeWorld, stopped: readonly string[]): Promise<StandbyFailure | undefined> {
+/**
+ * Finds an app that exited after it had started, and keeps it stopped like one that never did, so that the drill does
+ * not wait for its recovery. Call it before any fault or command, which may stop apps too.
+ */
+async function findLateExit(world: ComposeWorld, state: RegionState): Promise<StandbyFailure | undefined> {
   const exited = findExitedStandbyApps(world.topology, await world.containers())
-  const app = exited.find(({ service }) => !stopped.includes(service))
-  return app && readStandbyFailure(world, app, `${targetName(app)} exited`)
+  const app = exited.find(({ service }) => !state.stopped.includes(service))
+  if (app === undefined) return undefined
+  const standbyFailure = await readStandbyFailure(world, app, `${targetName(app)} exited`)
+  await writeRegionState(world, { ...state, stopped: [...state.stopped, app.service], standbyFailure })
+  return standbyFailure
 }
 
 async function measureMemory(world: ComposeWorld): Promise<Evidence['standby']> {
@@ -75,7 +81,7 @@ export async function observeStandby(scope: ObserverScope): Promise<Observation 
       counts.set(key, count)
     }
     readMs = beganMs
-    if (isUndisturbed) standbyFailure ??= await findLateExit(world, state.stopped)
+    if (isUndisturbed) standbyFailure ??= await findLateExit(world, state)
     return { standby, standbyFailure, standbyCalls: { outsideServices, lookups: [...lookups] } }
   }
 
