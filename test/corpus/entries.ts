@@ -318,7 +318,11 @@ export const entries: readonly Entry[] = [
       '--set',
       'service=app',
     ],
-    truth: { verdict: 'pass', why: 'The restarted app answers every request with 404 for 3 s, but no key is missing.' },
+    truth: {
+      verdict: 'pass',
+      cause: /^(?!.*Stale reads were served)/,
+      why: 'The restarted app answers every request with 404 for 3 s, but no key is missing.',
+    },
   },
   {
     name: 'harmless-fault',
