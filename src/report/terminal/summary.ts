@@ -212,7 +212,7 @@ function drillRows(journal: Journal): readonly Row[] {
     ...describeFaults(journal).map((text) => ({ label: 'Fault', text })),
     ...results.flatMap((row) => [relabel(row), ...(details[row.label] ?? [])]),
     ...doubtRows(journal).map(relabel),
-    ...regionFacts(journal),
+    ...(hasNotBegun(journal) ? [] : regionFacts(journal)),
     ...labelFirst('Why', causeRows(journal)),
     ...labelFirst('Fix', fixes),
     ...summarizeTables(journal).map(([label, text]) => ({ label, text })),
