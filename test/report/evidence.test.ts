@@ -75,3 +75,9 @@ for (const [name, expected] of Object.entries({
   void test(`the advice for ${name} covers exactly the observed symptoms`, async () => {
     assert.deepEqual((await read(join(records, name))).symptoms, expected)
   })
+
+void test('a drill that failed before its fault reports only that failure', async () => {
+  const { summary } = await read(join(records, 'standby-migrates'))
+  assert.match(summary, /standby-starts .* keeps exiting/)
+  assert.doesNotMatch(summary, /rto|acknowledged write|page|Region b ran/)
+})
