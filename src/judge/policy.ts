@@ -245,19 +245,14 @@ export const policy = {
 
   // State that stays behind
 
-  /** A page that keeps less than this fraction of its stable text has lost its content, if it has also shrunk. */
-  keptTextRatio: 0.6,
   /**
-   * Replaces `keptTextRatio` for a page that also shows a new error message. Some text must still be missing, because a
-   * harmless banner or a new entry in an event log only adds text.
+   * A page that keeps less than this fraction of its stable text has lost its content. Any smaller loss is a symptom
+   * too, but a less certain one.
    */
-  keptTextWithErrorRatio: 0.8,
-  /**
-   * A page has shrunk if it is below this fraction of its former length. A page that merely shows other random or
-   * recent entries stays above it.
-   */
-  shrunkPageRatio: 0.8,
-  /** An archive or a thumbnail that is generated again may differ this much in size. A placeholder differs more. */
+  keptTextRatio: 0.2,
+  /** In characters. A text up to this length may be a label or a value, such as `cached` or `less than a minute`. */
+  maxLabelLength: 20,
+  /** A file whose size differs by more is certainly another one. A thumbnail that is generated again differs less. */
   maxFileSizeChangeRatio: 0.2,
   /**
    * If no write was lost, the report states the RPO's resolution when it is coarser than this. Replicas usually lag by

@@ -5,7 +5,7 @@ import type { DriverSettings } from '#schema/load/driver.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import type { ActionSpec, RunbookDefaults } from '#schema/runbook/runbook.ts'
 import type { Region, Site } from '#schema/topology/sites.ts'
-import type { ResponseChange } from '#schema/load/responses.ts'
+import type { ResponseSamples } from '#schema/load/responses.ts'
 import type { Topology, TopologySettings } from '#schema/topology/topology.ts'
 import type { WorkloadName } from '#schema/load/workload.ts'
 import type { CommandStep } from '#schema/record/timeline.ts'
@@ -202,10 +202,10 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
   surveyWorkers?(world: RunningWorld<T> & Needs): Promise<readonly SurveyedWorker[]>
 
   /**
-   * Compares the responses of the latest load before and after its first fault, and gives the workload the conditions
+   * Samples the responses of the latest load before and after its first fault, and gives the workload the conditions
    * that reject its error pages. No load may be running.
    */
-  learnFromResponses?(world: RunningWorld<T> & Needs, faultNs: bigint, say: Note): Promise<readonly ResponseChange[]>
+  learnFromResponses?(world: RunningWorld<T> & Needs, faultNs: bigint, say: Note): Promise<readonly ResponseSamples[]>
 
   // Topologies. A stack has either `schema`, `draft` and `inherit`, or `load`.
 

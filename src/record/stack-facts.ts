@@ -21,6 +21,10 @@ function describeNotCovered({ secondRegion }: Topology, services: readonly Servi
   const messages: string[] = []
   if (bypassed !== '')
     messages.push(`The workload bypasses ${bypassed}, so its recovery was not tested. Send the workload through it.`)
+  if (secondRegion?.pattern === 'one-writer' && secondRegion.copies.length > 0)
+    messages.push(
+      'Files are copied only from region a to region b, so those that users store in region b are missing in region a until a failback. Keep them in a store that both regions share.',
+    )
   if (outside === '') return messages
   messages.push(
     secondRegion === undefined

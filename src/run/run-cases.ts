@@ -11,7 +11,7 @@ import { saveCombinedResults } from '#report/stored/past-drill.ts'
 import { casesOf, locationsInCase, type RunbookCase, willRun } from '#plan/runbook/cases.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import type { Operation } from '#schema/load/operation.ts'
-import { isLearned } from '#schema/load/responses.ts'
+import { findResponseChanges } from '#judge/measure/pages/under-load.ts'
 import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { messageOf } from '#util/errors.ts'
@@ -177,7 +177,9 @@ class CaseRunner {
       this.#earlierWrites = survivors
       this.#needsRestart = needsRestart
       this.#stopReason = wasOverloaded && position === 1 ? 'the app could not carry the load' : findStopReason(journal)
-      const hasLearned = evidence.responseChanges?.some(isLearned) ?? false
+      const hasLearned = findResponseChanges(evidence.responseChanges, runbook.topology).some(
+        ({ isLearned }) => isLearned,
+      )
       // Restart the apps, because one that still serves its error page was wrongly judged to have recovered.
       this.#needsRestart ||= hasLearned
       if (!hasLearned || attempt === maxAttempts || this.#stopReason !== null || signal.aborted)

@@ -11,10 +11,17 @@ const maxLength = 300
 const invisible =
   'script, style, template, noscript, svg, select, [hidden], [style*="display:none"], [style*="display: none"]'
 const navigation = 'nav, aside, footer, [role=navigation], [role=banner], [role=menu]'
+const outsideContent = `${invisible}, ${navigation}, time, [datetime]`
 const alerts =
   '[role=alert], .error, .errors, .errorlist, .error-message, .field-error, .flash-error, .alert-danger, .alert-error, .invalid-feedback, .exception_value'
 const inlineTags = new Set(['a', 'abbr', 'b', 'code', 'em', 'i', 'kbd', 'mark', 'small', 'span', 'strong', 'u'])
 const messageKey = /^(errors?|error[-_]?(message|description)|messages?|msg|details?|title|reason|description)$/i
+
+const errorTerms =
+  /error|exception|fatal|fail|unavailable|not available|refused|unable|cannot|can't|could ?n[o']t|went wrong|timed? ?out|try again|maintenance|oops|fehler|erreur/i
+
+/** Whether a text reads like an error message. Such words may choose a quotation, but must never earn a pass. */
+export const isError = (text: string): boolean => errorTerms.test(text)
 
 const oneLine = (text: string): string => text.replaceAll(/\s+/g, ' ').trim()
 
@@ -51,16 +58,15 @@ export function visibleText(body: string): string {
   return isMarkup(body) ? blocksIn(parseDocument(body), invisible).join(' ') : oneLine(body)
 }
 
-/** The distinct texts of a response. They may contain secrets. */
+/** The texts of a response. They may contain secrets. */
 export interface PageText {
-  readonly isMarkup: boolean
-  /** The texts without navigation, the most informative first. For JSON, these are its strings and its quoted keys. */
-  readonly content: readonly string[]
-  readonly titles: readonly string[]
-  /** For JSON, the quoted keys of its object, or of the first element of its list. */
+  /**
+   * The texts without navigation and times, in their order. The sentences in a page's scripts, which may display them,
+   * come last. For JSON, these are its headings and then its strings.
+   */
+  readonly blocks: readonly string[]
+  /** The main headings, or else the title. For JSON, the quoted keys of its object, or of its list's first element. */
   readonly headings: readonly string[]
-  /** The sentences in a page's scripts, which may display them. */
-  readonly scripted: readonly string[]
 }
 
 function literalsIn(script: string): readonly string[] {
@@ -68,46 +74,58 @@ function literalsIn(script: string): readonly string[] {
   return Array.from(literals, ([, double, single = '']) => oneLine(double ?? single))
 }
 
+/** The texts of the elements that match each selector in turn, without navigation. */
+function selectTexts(document: AnyNode, selectors: readonly string[]): readonly string[] {
+  return selectors
+    .flatMap((selector) => selectAll<AnyNode, Element>(selector, document))
+    .filter((element) => !isInside(element, outsideContent))
+    .flatMap((element) => blocksIn(element, outsideContent))
+}
+
 function readMarkup(html: string): PageText {
   const document = parseDocument(html)
-  const omitted = `${invisible}, ${navigation}`
-  const textsOf = (selector: string): readonly string[] =>
-    selectAll<AnyNode, Element>(selector, document)
-      .filter((element) => !isInside(element, omitted))
-      .flatMap((element) => blocksIn(element, omitted))
-  const ranked = [...[alerts, 'title', 'h1, h2', 'main, [role=main]'].flatMap(textsOf), ...blocksIn(document, omitted)]
   const scripts = selectAll<AnyNode, Element>('script', document).map((script) => DomUtils.textContent(script))
+  const scripted = scripts.flatMap(literalsIn).filter((text) => /^\p{Lu}\S* /u.test(text))
+  const headings = selectTexts(document, ['h1'])
   return {
-    isMarkup: true,
-    content: [...new Set(ranked)],
-    titles: textsOf('title'),
-    headings: textsOf('h1'),
-    scripted: [...new Set(scripts.flatMap(literalsIn))].filter((text) => /^\p{Lu}\S* /u.test(text)),
+    blocks: [...blocksIn(document, outsideContent), ...scripted],
+    headings: headings.length > 0 ? headings : selectTexts(document, ['title']),
   }
 }
 
 /** Extracts the texts from a JSON string, which may itself contain HTML, or JavaScript for the browser. */
 function textsInString(text: string): readonly string[] {
-  if (isMarkup(text)) return readMarkup(text).content
+  if (isMarkup(text)) return readMarkup(text).blocks
   return /\(["'].*\);/s.test(text) ? literalsIn(text) : [oneLine(text)]
 }
 
 export function readPage(body: string): PageText {
   if (isMarkup(body)) return readMarkup(body)
-  const plain = { isMarkup: false, titles: [], scripted: [] }
   const json = parseJson(body)
   if (typeof json !== 'object' || json === null) {
     const sentences = body.split(/\n|(?<=[.:;!?])\s/).map(oneLine)
-    return { ...plain, content: sentences.filter((sentence) => sentence !== ''), headings: [] }
+    return { blocks: sentences.filter((sentence) => sentence !== ''), headings: [] }
   }
   const [item] = [json].flat() as unknown[]
   const headings = typeof item === 'object' ? Object.keys(item ?? {}).map((key) => JSON.stringify(key)) : []
   const strings = stringsIn(json).flatMap(({ text }) => textsInString(text))
-  return { ...plain, content: [...new Set([...strings, ...headings])], headings }
+  return { blocks: [...headings, ...strings.filter((text) => text !== '')], headings }
 }
 
 export const shorten = (text: string, length: number): string =>
   text.length > length ? `${text.slice(0, length)}…` : text
+
+function rankedTextsIn(html: string): readonly string[] {
+  const document = parseDocument(html)
+  const prominent = selectTexts(document, [alerts, 'title', 'h1, h2', 'main, [role=main]'])
+  return [...prominent, ...blocksIn(document, outsideContent)]
+}
+
+/** Chooses the text to quote. An error message is best, and a sentence tells more than a label. */
+export function mostTelling(texts: readonly string[]): string {
+  const rank = (text: string): number => 2 * Number(isError(text)) + Number(text.includes(' '))
+  return texts.toSorted((left, right) => rank(right) - rank(left))[0] ?? ''
+}
 
 function messagesIn(json: unknown): readonly string[] {
   return stringsIn(json)
@@ -121,7 +139,7 @@ function messagesIn(json: unknown): readonly string[] {
  */
 export function errorText(body: string, redact: Redact): string {
   const redacted = redact(body)
-  const parts = isMarkup(redacted) ? readMarkup(redacted).content : messagesIn(parseJson(redacted))
+  const parts = isMarkup(redacted) ? rankedTextsIn(redacted) : messagesIn(parseJson(redacted))
   // Redact again, because decoding HTML or JSON can reveal a secret that was escaped.
   return shorten(redact([...new Set(parts)].join(' | ') || visibleText(redacted)), maxLength)
 }

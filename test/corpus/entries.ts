@@ -59,6 +59,11 @@ function defectInRun(name: string, defect: string, truth: Truth): Entry {
   return { ...failover(name, `${notes}/topology.yaml`, 'reset', truth), environment: { DEFECT: defect } }
 }
 
+function polishPages(name: string, defect: string, truth: Truth): Entry {
+  const command = ['run', 'database-failover', '--topology', 'test/fixtures/polish-pages/topology.yaml']
+  return { name, command: [...command, '--case', 'reset'], environment: { DEFECT: defect }, truth }
+}
+
 function healthCheck(name: string, path: string, truth: Truth): Entry {
   const topology = 'test/fixtures/deep-health-check/topology.yaml'
   return { ...failover(name, topology, 'cache-long-outage', truth), environment: { PROBE: path } }
@@ -190,6 +195,15 @@ export const entries: readonly Entry[] = [
     why: 'After the first database error, every 50th query fails forever.',
   }),
   defectInRun('healthy-query', 'none', { verdict: 'pass', why: 'The pool replaces each broken connection.' }),
+  polishPages('page-never-returns', 'sticks', {
+    verdict: 'unknown',
+    caughtBy: /^error-pages document answered .Nie udało się wczytać/,
+    why: 'After the first database error, a page with status 200 has a Polish error message in place of its document.',
+  }),
+  polishPages('page-returns', 'none', {
+    verdict: 'pass',
+    why: 'The pages work again. Only their ages and counts have changed, and new rows have displaced the old ones.',
+  }),
   defectInMap('map-flaky-query', 'flaky', {
     verdict: 'fail',
     caughtBy: /recovery |^error-rate /,

@@ -21,7 +21,7 @@ import { starvedSamples } from '../fixtures/histories.ts'
 import { measure } from '../fixtures/measure.ts'
 import { type App, healthy, type MapModel, modelledCase, product } from '../fixtures/modelled-map.ts'
 import { interrupted, lossy, withEvidence, withObjectives, withReads } from '../rules/records.ts'
-import { withChange } from '../rules/responses.ts'
+import { withChange, withoutPart } from '../rules/responses.ts'
 
 const hang = product({ ms: Infinity })
 const stuck: MapModel = { callee: 'broker', job: ({ phase }) => (phase === 'during' ? 'until the heal' : 0) }
@@ -296,7 +296,7 @@ void test('an error page with status 200 is no success', () => {
   const journal = measure(withChange(record, { request: 'product' }))
   assert.deepEqual([journal.verdict, cellsOf(journal)], ['unknown', 'ok, unknown, ok'])
   assert.match(
-    summaryOf(withChange(record, { request: 'product', kind: 'accepted-error-page' })),
+    summaryOf(withChange(record, { request: 'product', hasCondition: true })),
     /ok error page ok.*Required app needs cache.*product answered ‹Oops› with status 200. That error page meets/,
   )
 })
@@ -304,7 +304,7 @@ void test('an error page with status 200 is no success', () => {
 void test('error pages that counted as writes are no loss, unless they meet a stated condition', () => {
   const record = withObjectives(lossy, { rpo: '0s' })
   assert.equal(measure(withChange(record, {})).verdict, 'unknown')
-  for (const change of [{ kind: 'accepted-error-page' }, { kind: 'degraded' }, { request: 'home' }] as const)
+  for (const change of [{ hasCondition: true }, withoutPart, { request: 'home' }] as const)
     assert.equal(measure(withChange(record, change)).verdict, 'fail')
 })
 

@@ -6,19 +6,25 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { renderJunit } from '#report/ci/junit.ts'
 import { renderMarkdown } from '#report/ci/markdown.ts'
-import type { ResponseChange } from '#schema/load/responses.ts'
+import type { ResponseSamples } from '#schema/load/responses.ts'
 import type { ComparedPage } from '#schema/record/app-state.ts'
 import { records } from '../corpus/entries.ts'
+import { factsOf } from '../fixtures/pages.ts'
 import { judgeRecording, unpackRecording } from '../fixtures/recordings.ts'
 
-const change = { step: 0, status: 200, text: 'PLANT', missing: 'PLANT', condition: { contains: 'PLANT' } }
-const changesOf = (request: string): readonly ResponseChange[] => [
-  { ...change, request, kind: 'accepted-error-page' },
-  { ...change, request, kind: 'degraded', text: '' },
-]
+const before = [factsOf('<h1>PLANT</h1><p>PLANT in its text</p>')]
+const [other, partial] = [factsOf('Another PLANT'), factsOf('<h1>PLANT</h1>')]
+const changesOf = (request: string): readonly ResponseSamples[] =>
+  [other, partial].map((page) => ({
+    request,
+    step: 0,
+    hasCondition: true,
+    healthy: before,
+    variants: [{ page, isLast: false, isInitial: false, lacked: ['PLANT'], added: ['PLANT'] }],
+  }))
 const pages: readonly ComparedPage[] = [
-  { name: '/PLANT/a', reading: { status: 200, keptRatio: 0.7, sizeRatio: 1, error: 'PLANT' } },
-  { name: '/b?PLANT', reading: { status: 200, lackedText: { quote: 'PLANT', wasReplaced: false } } },
+  { name: '/PLANT/a', before, after: other },
+  { name: '/b?PLANT', before, after: partial },
 ]
 
 /** A reviver for the JSON of a record or an operation. */

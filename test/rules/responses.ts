@@ -1,20 +1,36 @@
 // Examples of the rules about responses that counted as successes.
-import type { ResponseChange } from '#schema/load/responses.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
+import { factsOf } from '../fixtures/pages.ts'
 import { doesNotApply, type Examples, isUnknown, passes, warns } from './examples.ts'
-import { good, withEvidence } from './records.ts'
+import { good, withEvidence, withTopology } from './records.ts'
 
-export function withChange(record: DrillRecord, change: Partial<ResponseChange>): DrillRecord {
-  const errorPage = { request: 'write', step: 0, status: 200, kind: 'error-page', text: 'Oops', missing: '' } as const
-  return withEvidence(record, { responseChanges: [{ ...errorPage, condition: { contains: 'Saved' }, ...change }] })
+interface Change {
+  readonly request?: string
+  readonly hasCondition?: boolean
+  readonly body?: string
+  readonly isLast?: boolean
+  readonly lacked?: readonly string[]
 }
 
-const stated = withChange(good, { kind: 'accepted-error-page' })
+/** By default, a write got an error page. */
+export function withChange(record: DrillRecord, change: Change): DrillRecord {
+  const { request = 'write', hasCondition = false, body = 'Oops', isLast = false, lacked = ['Saved'] } = change
+  const healthy = [factsOf('<h1>Saved</h1><p>Top sellers</p>')]
+  const variants = [{ page: factsOf(body), isLast, isInitial: false, lacked, added: [] }]
+  return withEvidence(record, { responseChanges: [{ request, step: 0, hasCondition, healthy, variants }] })
+}
+
+export const withoutPart = { body: '<h1>Saved</h1>', lacked: ['Top sellers'] }
+const stated = withChange(good, { hasCondition: true })
+const lasting = withChange(good, { ...withoutPart, request: 'home', isLast: true })
+const accept = { parts: [], errors: [], dependencies: [], tables: [], pages: ['^home$'] }
 
 export const responseExamples: Examples = {
   'error-pages': [
     isUnknown('an error page', withChange(good, {}), 'write answered ‹Oops› with status 200, which counted'),
-    isUnknown('one without a condition', withChange(good, { condition: undefined }), 'give it a "contains"'),
+    isUnknown('one without a condition', withChange(good, { lacked: [] }), 'give the request a "contains"'),
+    isUnknown('a part that never returns', lasting, 'list ^home$ under `accept.pages`'),
+    passes('an accepted change', withTopology(lasting, { accept }), 'no error page counted'),
     passes('one that meets a stated condition', stated, 'no error page counted'),
     doesNotApply('no comparison', good, 'no responses were compared'),
   ],
@@ -23,7 +39,7 @@ export const responseExamples: Examples = {
     warns('an error page that meets a stated condition', stated, 'give the request ‹contains: "Saved"›'),
     warns(
       'a page without a part',
-      withChange(good, { request: 'home', kind: 'degraded', text: '', missing: 'Top sellers' }),
+      withChange(good, { ...withoutPart, request: 'home' }),
       'home answered with status 200, but without ‹Top sellers›',
     ),
     doesNotApply('no comparison', good, 'no responses were compared'),

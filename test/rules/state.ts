@@ -1,7 +1,9 @@
 // Examples of the rules about the state that stays behind.
 import type { DrillRecord } from '#judge/measure/record.ts'
+import type { PageFacts } from '#schema/load/page.ts'
 import type { ComparedPage, StateComparison, StateItem } from '#schema/record/app-state.ts'
 import type { SecondRegion } from '#schema/topology/second-region.ts'
+import { factsOf } from '../fixtures/pages.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes, warns } from './examples.ts'
 import { good, withEvidence, withObjectives, withStep, withTopology } from './records.ts'
 import { withChange } from './responses.ts'
@@ -30,14 +32,16 @@ export const store = (service: string, product = 'redis'): StateItem => ({
 })
 export const database: StateItem = { ...store('db', 'postgres'), isDatabase: true }
 
-const working = { status: 200, keptRatio: 1, sizeRatio: 1 }
-export const home: ComparedPage = { name: '/', reading: working }
-export const photo: ComparedPage = { name: '/photo.png', reading: { status: 404 }, namedFolders: ['app:/data/uploads'] }
-export const loggedOut: ComparedPage = { ...home, withOldLogin: { status: 200, isLoginPage: true } }
-export const page = (reading: Partial<ComparedPage['reading']>): ComparedPage => ({
+const layout = '<h1>Notes</h1><p>All notes of the team</p>'
+const working = factsOf(`${layout}<p>Your IBAN is on file</p>`)
+export const home: ComparedPage = { name: '/', before: [working], after: working }
+export const page = (after: Partial<PageFacts>): ComparedPage => ({
+  ...home,
   name: '/list',
-  reading: { ...working, ...reading },
+  after: { ...working, ...after },
 })
+export const photo: ComparedPage = { ...page({ status: 404 }), name: '/photo.png', namedFolders: ['app:/data/uploads'] }
+export const loggedOut: ComparedPage = { ...home, withOldLogin: { status: 200, asksForPassword: true } }
 
 export function compared(
   pages: readonly ComparedPage[],
@@ -60,7 +64,18 @@ export const usedByApp = (record: DrillRecord, callee: string): DrillRecord => {
   return withEvidence(record, { traffic: [{ caller: 'app', endsMs: [1000], flows: [flow] }] })
 }
 export const carts: StateItem = { ...store('db'), kind: 'table', path: 'carts', product: undefined }
-const emptied = page({ keptRatio: 0.3, sizeRatio: 0.4 })
+const emptied = page(factsOf(''))
+const withoutValue = page(factsOf(layout))
+/** Adds a failback, after which all pages work again. */
+function repairedLater(record: DrillRecord): DrillRecord {
+  const [first] = record.evidence.appState!.comparisons
+  const pages = first!.pages.map((broken) => ({ ...broken, after: working }))
+  return withEvidence(record, { appState: { comparisons: [first!, { ...first!, pages }] } })
+}
+function afterDropping(isUnlinked: boolean, ...responses: readonly PageFacts[]): DrillRecord {
+  const droppedPages = [{ name: '/1', responses, isUnlinked }]
+  return withEvidence(good, { appState: { ...compared([]).evidence.appState!, droppedPages } })
+}
 const noAnswer = page({ status: null })
 export const requiringSessions = (record: DrillRecord) => withObjectives(record, { sessions: 'kept' })
 
@@ -71,41 +86,35 @@ export const stateExamples: Examples = {
     doesNotApply('an outage', compared([page({ status: 503 })], [], { isServing: false }), 'no page was compared'),
     passes('unchanged pages, although files stayed behind', compared([page({})], [uploads]), 'all 2 compared pages'),
     passes('a page that only needs a new login', compared([loggedOut]), 'all 2 compared pages'),
-    passes('a list of new rows', compared([page({ keptRatio: 0.1, sizeRatio: 0.5, hasNewRows: true })]), 'all 2'),
-    passes('a list that is no longer empty', compared([page({ keptRatio: 0.1, sizeRatio: 4 })]), 'all 2'),
-    passes('a log with a new error', compared([page({ error: 'Connection refused', sizeRatio: 1.1 })]), 'all 2'),
     fails('a lost file that breaks the workload', compared([photo], [uploads], { isServing: false }), '1 of 2 pages'),
     fails('a lost file that gives the load an error page', withChange(compared([photo], [uploads]), {}), '1 of 2'),
     fails('a lost upload', compared([photo], [uploads]), 'The missing files are in app:/data/uploads'),
     fails(
       'an error with status 200',
-      compared([page({ keptRatio: 0.7, error: 'It cannot be read' })], [uploads]),
-      '‹/list›, which says ‹It cannot be read›. It may need app:/data/uploads',
+      compared([page(factsOf('It cannot be read'))], [uploads]),
+      '‹/list›, which shows ‹It cannot be read› and lacks ‹All notes of the team›. It may need app:/data/uploads',
     ),
-    fails('an emptied page', compared([emptied]), 'has lost its content'),
-    fails('a redirect to an installer', compared([page({ keptRatio: 0, sizeRatio: 2, isElsewhere: true })]), '/list'),
-    fails('a placeholder image', compared([page({ keptRatio: undefined, sizeRatio: 3 })]), 'is another file'),
+    fails('a placeholder image', compared([{ ...home, before: [{ status: 200, length: 9 }] }]), 'is another file'),
     fails(
       'a read that lacks its key',
-      compared([{ name: 'read', reading: { ...working, isRejected: true } }], [store('cache'), store('redis')]),
+      compared([{ ...page({ isRejected: true }), name: 'read' }], [store('cache'), store('redis')]),
       'the request "read", which lacks the expected content. It may need cache or redis',
     ),
     fails('a lost service', compared([noAnswer], [mail]), 'It may need mail'),
     fails(
       'a value that a lost key has encrypted',
-      compared([page({ lackedText: { quote: 'Your IBAN: …', wasReplaced: false } })], [keys]),
-      'which lacks the text ‹Your IBAN: …›. It may need app:/etc/app.key',
+      repairedLater(compared([withoutValue], [keys])),
+      'which lacks the text ‹Your IBAN is on file›. It may need app:/etc/app.key',
     ),
-    isUnknown(
-      'another value in the second region',
-      compared([page({ lackedText: { quote: 'Balance: … EUR', wasReplaced: true } })]),
-      '‹/list› shows something else in place of ‹Balance: … EUR›',
-    ),
+    isUnknown('text that is gone', compared([withoutValue]), 'list it under `accept.pages`'),
+    passes('a dead link', afterDropping(false, { status: 404 }), 'still works'),
+    isUnknown('a link that the crawl used up', afterDropping(true, { status: 404 }), '‹/1› vanished'),
+    isUnknown('a page that the crawl deleted', afterDropping(false, working, { status: 404 }), '‹/1› vanished'),
     fails('the rows of an unlogged table', compared([emptied], [database, carts]), 'It may need db:carts'),
     fails(
       'lost settings, beside one lost upload',
       compared([photo, emptied, emptied, emptied], [uploads, keys], { loginError: 'status 500' }),
-      'such as ‹/list›, which has lost its content. A new login fails (status 500). The missing files are in app:/data/uploads. They may also need app:/etc/app.key',
+      'such as ‹/list›, which lacks the text ‹All notes of the team›. A new login fails (status 500). The missing files are in app:/data/uploads. They may also need app:/etc/app.key',
     ),
     isUnknown('a page without an answer', compared([noAnswer]), 'got no usable answer'),
     isUnknown(

@@ -1,11 +1,12 @@
 // Responses that counted as successes, although they differed from the healthy ones.
 import { isNamedRequest } from '#schema/load/http-template.ts'
-import { formatCondition, isLearned, type ResponseChange } from '#schema/load/responses.ts'
+import { formatCondition, type ResponseChange } from '#schema/load/responses.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { Drill } from '../measure/measure.ts'
+import { responseChangesOf } from '../measure/pages/under-load.ts'
 import { finding, passUnless, type Rule, unknown } from './rule.ts'
 
-const changesOf = ({ context }: Drill): readonly ResponseChange[] => context.record.evidence.responseChanges ?? []
+const changesOf = ({ context }: Drill): readonly ResponseChange[] => responseChangesOf(context.record)
 
 function needsComparison({ context }: Drill): string | null {
   return context.record.evidence.responseChanges === undefined ? 'no responses were compared' : null
@@ -40,6 +41,15 @@ export function explainAcceptedChange(change: ResponseChange): Record<'text' | '
   return { text, fix: `To count it as a failure, give the request ${addition}.` }
 }
 
+function remedyFor({ request, condition, isLearned }: ResponseChange): string {
+  const addition =
+    condition === undefined
+      ? 'a "contains" text that only a healthy response has'
+      : quoteOutput(formatCondition(condition))
+  if (isLearned) return `run the drill again with ${addition}`
+  return `if that is an error, give the request ${addition}, and otherwise list ^${request}$ under \`accept.pages\``
+}
+
 export const errorPages: Rule = {
   id: 'error-pages',
   kind: 'validity',
@@ -51,9 +61,7 @@ export const errorPages: Rule = {
     const problems = changesOf(drill)
       .filter(({ kind }) => kind === 'error-page')
       .map((change) => {
-        const remedy = isLearned(change)
-          ? `run the drill again with ${quoteOutput(formatCondition(change.condition!))}`
-          : 'give it a "contains" text that only a healthy response has'
+        const remedy = remedyFor(change)
         return unknown(`${change.request} ${describeChange(change)}, which counted as a success; ${remedy}`)
       })
     return passUnless(problems, 'no error page counted as a success')

@@ -1,10 +1,11 @@
 // The state of an app that stays behind when other containers, or a restored store, take over.
-import { type ComparedPage, locationOf, type StateItem } from '#schema/record/app-state.ts'
+import { type ComparedPage, type DroppedPage, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { expectsFinalOutage } from '#schema/runbook/runbook-steps.ts'
 import { formatCount, formatList, wasOrWere } from '#schema/values.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { Drill } from '../measure/measure.ts'
-import { findDefect } from '../measure/state/pages.ts'
+import type { JudgedPage } from '../measure/pages/after-move.ts'
+import { isSpoiled, quotationOf } from '../measure/pages/compare.ts'
 import { openPartsOf, type Part, takeInventory } from '../measure/state/inventory.ts'
 import type { Move } from '../measure/state/state.ts'
 import { fail, type Outcome, pass, passUnless, type Rule, unknown } from './rule.ts'
@@ -22,26 +23,23 @@ function whyNotCompared({ context: { record } }: Drill): string | null {
 }
 
 /** Describes a page's symptom as a predicate, such as `asks for a login`. */
-export function describeSymptom({ reading }: ComparedPage): string {
-  const { quote = '', wasReplaced } = reading.lackedText ?? {}
+export function describeSymptom({ after, symptom: { kind, gone, added } }: JudgedPage): string {
+  const [lacked, shown] = [quoteOutput(quotationOf(gone)), quoteOutput(quotationOf(added))]
   const symptoms = {
     'no-answer': 'got no usable answer',
     login: 'asks for a login',
-    status: `has status ${reading.status}`,
+    status: `has status ${after.status}`,
     rejected: 'lacks the expected content',
-    error: `says ${quoteOutput(reading.error ?? '')}`,
-    content: reading.keptRatio === undefined ? 'is another file' : 'has lost its content',
-    text: `${wasReplaced ? 'shows something else in place of' : 'lacks the text'} ${quoteOutput(quote)}`,
+    file: 'is another file',
+    text: added.length === 0 ? `lacks the text ${lacked}` : `shows ${shown} and lacks ${lacked}`,
+    value: `has another number in ${lacked}`,
   }
-  return symptoms[findDefect(reading)!]
+  return symptoms[kind]
 }
 
 /** A path comes from the app's links, and so may contain personal data or a token. */
-export const nameOfPage = ({ name }: ComparedPage): string =>
+export const nameOfPage = ({ name }: Pick<ComparedPage, 'name'>): string =>
   name.startsWith('/') ? quoteOutput(name) : `the request "${name}"`
-
-/** Whether a page is certainly broken. A page that only has different text in one region may be meant to differ. */
-const isSurelyBroken = ({ reading: { lackedText } }: ComparedPage): boolean => lackedText?.wasReplaced !== true
 
 function describeCauses({ needed, suspected, loginError }: Move, subject: string): string {
   const sentences = loginError === undefined ? [] : [`A new login fails (${loginError})`]
@@ -61,25 +59,34 @@ function judgeMove(move: Move): Outcome | null {
     return suspected.length === 0 ? null : unknown(`the app did not work${when}${describeCauses(move, 'It')}`)
   const { named = [], unnamed = [] } = Object.groupBy(broken, (page) => (page.namedFolders ? 'named' : 'unnamed'))
   const typical = 2 * named.length >= unnamed.length ? broken : unnamed
-  const example = typical.find(isSurelyBroken) ?? broken.find(isSurelyBroken) ?? broken[0] ?? unanswered[0]
+  const isCertain = ({ symptom }: JudgedPage): boolean => symptom.isCertain
+  const example = typical.find(isCertain) ?? broken.find(isCertain) ?? broken[0] ?? unanswered[0]
   if (example === undefined) return null
   const count = broken.length || unanswered.length
-  const verb = count === 1 ? `works${when}:` : `work${when}, such as`
-  const reason = `${count} of ${formatCount(pages.length, 'page')} no longer ${verb} ${nameOfPage(example)}, which ${describeSymptom(example)}`
-  const explanation = describeCauses(move, count === 1 ? 'It' : 'They')
-  if (broken.some(isSurelyBroken) || suspected.some(({ successor }) => successor === null))
-    return fail(reason + explanation)
-  if (broken.length === 0) return unknown(reason + explanation)
-  const difference = `after the move, ${nameOfPage(example)} ${describeSymptom(example)}, which returns after the next one`
-  return unknown(`${difference}${explanation}. If the page is meant to differ, list it under \`accept.pages\``)
+  const counted = `${count} of ${formatCount(pages.length, 'page')}`
+  const instance = `${count === 1 ? ':' : ', such as'} ${nameOfPage(example)}, which ${describeSymptom(example)}${describeCauses(move, count === 1 ? 'It' : 'They')}`
+  const reason = `${counted} no longer ${count === 1 ? 'works' : 'work'}${when}${instance}`
+  if (isCertain(example) || suspected.some(({ successor }) => successor === null)) return fail(reason)
+  if (broken.length === 0) return unknown(reason)
+  return unknown(`${counted} changed${when}${instance}. If a page is meant to differ, list it under \`accept.pages\``)
+}
+
+/** A crawl that has removed an item, or ended its own login, has not seen the pages that a move could have broken. */
+function judgeCrawl(dropped: readonly DroppedPage[] = []): Outcome | null {
+  const names = dropped.filter((page) => page.isUnlinked || isSpoiled(page.responses)).map(nameOfPage)
+  if (names.length === 0) return null
+  return unknown(
+    `the crawl changed the app before the fault: ${formatList(names.slice(0, maxNamed))} vanished or stopped working. List the links that act on a GET request under \`accept.pages\``,
+  )
 }
 
 function findProblems({ moves, context: { record } }: Drill): readonly Outcome[] {
   const { runbook, evidence, steps, interruption } = record
-  const { error } = evidence.appState!
+  const { error, droppedPages } = evidence.appState!
   const outcomes = moves.filter(({ isServing }) => isServing || !expectsFinalOutage(runbook)).map(judgeMove)
   // A page that one move has broken usually stays broken.
-  const first = outcomes.find((outcome) => outcome?.status === 'fail') ?? outcomes.find(Boolean)
+  const first =
+    outcomes.find((outcome) => outcome?.status === 'fail') ?? outcomes.find(Boolean) ?? judgeCrawl(droppedPages)
   if (first) return [first]
   if (error !== undefined) return [unknown(`the pages could not be compared: ${error}`)]
   const isCompared = (kind: string): boolean => moves.some(({ command }) => command === kind)

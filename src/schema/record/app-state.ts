@@ -1,44 +1,31 @@
 // A comparison of an app's pages, files and stores before and after other containers or a restored store took over. The
-// record contains neither the contents of files nor their digests.
+// record contains the masked text of pages, but neither the contents of a container's files nor their digests.
 import { z } from 'zod'
-
-/** A response, compared with those from before the fault. */
-const pageReading = z.object({
-  /** The status of the last redirect's target. Null without a response. */
-  status: z.int().nullable(),
-  /** Set if a request of the workload does not meet its conditions, or if its read does not find the key. */
-  isRejected: z.boolean().optional(),
-  /** Set if the page asks for a password, and did not before the fault. */
-  isLoginPage: z.boolean().optional(),
-  /** Set if its redirects end at another path. */
-  isElsewhere: z.boolean().optional(),
-  /** The fraction of its stable text that the page still has. Absent for an image or another binary file. */
-  keptRatio: z.number().optional(),
-  /** The length of the text or file, relative to the shortest earlier one. */
-  sizeRatio: z.number().optional(),
-  /** Set if it shows written keys that it did not show before. */
-  hasNewRows: z.boolean().optional(),
-  /** The first error message that the page did not have before. Redacted, but untrusted. */
-  error: z.string().optional(),
-  /**
-   * Set if a block of the page's text was missing, but was back after the next failover or failback. That shows that
-   * neither time nor the load removed it. The quote has no numbers. It is redacted, but untrusted.
-   */
-  lackedText: z.object({ quote: z.string(), wasReplaced: z.boolean() }).optional(),
-})
-export type PageReading = z.infer<typeof pageReading>
+import { pageFacts } from '../load/page.ts'
 
 const comparedPage = z.object({
   /** A redacted path, or the name of one of the workload's requests. */
   name: z.string(),
-  /** The last attempt, with a new login if the old one did not suffice. */
-  reading: pageReading,
+  /** The responses from before the move. The workload wrote once more before the last one. */
+  before: z.array(pageFacts).readonly(),
+  /** The last attempt after the move, with a new login if the old one did not suffice. */
+  after: pageFacts,
   /** Set if the page needed a new login. This is a further attempt with the old login, made afterwards. */
-  withOldLogin: pageReading.optional(),
+  withOldLogin: pageFacts.optional(),
   /** The locations of the folders that lack a file whose name appears in the page's path. */
   namedFolders: z.array(z.string()).readonly().optional(),
 })
 export type ComparedPage = z.infer<typeof comparedPage>
+
+/** A link that the crawl followed, and that is not compared after a move. */
+const droppedPage = z.object({
+  name: z.string(),
+  /** The response during the crawl. If that was a page, the responses after the crawl follow. */
+  responses: z.array(pageFacts).readonly(),
+  /** Set if a page linked to it during the crawl, and none did afterwards. */
+  isUnlinked: z.boolean(),
+})
+export type DroppedPage = z.infer<typeof droppedPage>
 
 const fileCounts = z.object({
   /** The number of files that were compared. */
@@ -118,6 +105,7 @@ export type StateComparison = z.infer<typeof stateComparison>
 export const appStateEvidence = z.object({
   /** One comparison after each takeover, such as a failover or a failback, in chronological order. */
   comparisons: z.array(stateComparison).readonly(),
+  droppedPages: z.array(droppedPage).readonly().optional(),
   /** The pages were collected from the drill's origin until this time, before the load. */
   collectedMs: z.number().optional(),
   /** True if the app was too slow, or limited the request rate, to collect all pages that it links to. */

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { clientFacts } from '../journal/client-library.ts'
 import { standbyContainer } from '../journal/regions.ts'
 import { effectEvidence } from '../load/effect.ts'
-import { responseChange } from '../load/responses.ts'
+import { responseSamples } from '../load/responses.ts'
 import { nanoseconds } from '../nanoseconds.ts'
 import { appStateEvidence } from './app-state.ts'
 import { connectionCount } from './connections.ts'
@@ -99,8 +99,8 @@ export const evidence = z.object({
   freshWorldError: z.string().optional(),
   /** The lists of subscribers, in chronological order. Absent if no service subscribed to a managed store. */
   subscribers: z.array(subscriberList).readonly().optional(),
-  /** Absent if the responses were not compared. */
-  responseChanges: z.array(responseChange).readonly().optional(),
+  /** The requests whose accepted responses had another text after the fault. Absent if none were sampled. */
+  responseChanges: z.array(responseSamples).readonly().optional(),
   /**
    * Absent if nothing in this drill takes over from the original containers or stores, so no state can be left behind.
    */

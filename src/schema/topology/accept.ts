@@ -17,7 +17,9 @@ export const acceptSettings = z.strictObject({
   pages: z
     .array(regularExpression)
     .default([])
-    .describe('Regular expressions for the paths that are not requested when the pages of an app are compared.'),
+    .describe(
+      'Regular expressions for the paths that the crawl skips, and for the names of requests whose text may change.',
+    ),
   tables: z
     .array(z.string())
     .default([])

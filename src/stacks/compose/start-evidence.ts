@@ -7,7 +7,7 @@ import { statedPorts } from './compose-model.ts'
 import type { Definition } from './definition.ts'
 import { type ComposeWorld, findContainer } from './health.ts'
 import { readListeningPorts } from './ports.ts'
-import type { PageRequest } from './search/crawl.ts'
+import type { PageRequest } from './search/port-pages.ts'
 import { findServers } from './search/entrances.ts'
 import type { Instance } from './topology.ts'
 

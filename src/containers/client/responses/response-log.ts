@@ -1,11 +1,11 @@
 // Keeps samples of the responses that a load has accepted, and quotes those that it has rejected.
 import { type DriverSettings, requestsOf, type WrittenKey } from '#schema/load/driver.ts'
-import { type HttpTemplate, mayWrite } from '#schema/load/http-template.ts'
-import type { ResponseChange } from '#schema/load/responses.ts'
+import { type HttpTemplate, isNamedRequest, mayWrite } from '#schema/load/http-template.ts'
+import type { ResponseSamples } from '#schema/load/responses.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { errorText, shorten } from '#util/page-text.ts'
 import type { Redact } from '#util/secrets.ts'
-import { compareResponses, findErrorMessage, type Sample } from './compare.ts'
+import { describeSamples, findErrorMessage, type Sample } from './variants.ts'
 
 type TimedSample = Sample & WrittenKey & { readonly atNs: bigint }
 
@@ -92,41 +92,38 @@ export class ResponseLog {
     if (!this.#quotations.has(id)) {
       const healthy = this.#series.get(name)?.initial.body ?? ''
       const message = status < 300 ? findErrorMessage(body, healthy, this.#redact) : ''
-      this.#quotations.set(id, message || shorten(errorText(body, this.#redact), maxErrorLength))
+      this.#quotations.set(id, shorten(message || errorText(body, this.#redact), maxErrorLength))
     }
     return this.#quotations.get(id) || undefined
   }
 
   /** @param findStored returns the keys that the store has, and rejects if it cannot be read */
-  async compare(
+  async describe(
     driver: DriverSettings,
     faultNs: bigint,
     findStored: (writes: readonly WrittenKey[]) => Promise<readonly string[]>,
-  ): Promise<readonly ResponseChange[]> {
+  ): Promise<readonly ResponseSamples[]> {
+    // If the store cannot be read, it remains unknown whether it has the keys.
     const areStored = (samples: readonly TimedSample[]): Promise<boolean | undefined> =>
       findStored(samples.map(({ key, id }) => ({ key, id }))).then(
         (stored) => samples.every(({ key }) => stored.includes(key)),
         () => undefined,
       )
-    const changes: ResponseChange[] = []
+    const changed: ResponseSamples[] = []
     for (const [request, steps] of Object.entries(requestsOf(driver))) {
       const series = this.#series.get(request)
       if (series === undefined) continue
-      const difference = await compareResponses({
-        role: request === 'write' || request === 'read' ? request : 'named',
+      const { healthy, variants } = await describeSamples({
         initial: series.initial,
         healthy: series.samples.filter(({ atNs }) => atNs < faultNs),
         later: series.samples.filter(({ atNs }) => atNs >= faultNs),
-        areStored,
+        areStored: isNamedRequest(request) ? undefined : areStored,
         redact: this.#redact,
       })
-      if (difference === undefined) continue
-      const { isErrorPage, ...details } = difference
       const step = decisiveStepOf(request, steps)
-      const isStated = (steps[step]!.contains ?? steps[step]!.ok) !== undefined
-      const ofErrorPage = isStated ? 'accepted-error-page' : 'error-page'
-      changes.push({ request, step, kind: isErrorPage ? ofErrorPage : 'degraded', ...details })
+      const hasCondition = (steps[step]!.contains ?? steps[step]!.ok) !== undefined
+      if (healthy.length > 0 && variants.length > 0) changed.push({ request, step, hasCondition, healthy, variants })
     }
-    return changes
+    return changed
   }
 }

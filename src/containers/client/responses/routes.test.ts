@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { test } from 'node:test'
 import fastify from 'fastify'
-import { responseChanges } from '#schema/load/responses.ts'
+import { sampleReply } from '#schema/load/responses.ts'
 import { listen } from '#test/fixtures/drivers.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { monotonicNs } from '#util/clock.ts'
@@ -10,7 +10,7 @@ import { createLog } from '#util/log.ts'
 import { configuredClient } from '../client-setup.ts'
 import { namedRequest } from '../drivers/driver.ts'
 
-test('a client adopts a condition only where none is stated, and then quotes the error page', async (context) => {
+test('a client reports a changed response, adopts a condition, and then quotes the error page', async (context) => {
   let body = '<title>Shop</title><h1>Anvil</h1>'
   const server = createServer((_request, response) => response.end(body))
   const plain = { method: 'GET' as const, url: `http://127.0.0.1:${await listen(context, server)}/`, headers: {} }
@@ -30,13 +30,15 @@ test('a client adopts a condition only where none is stated, and then quotes the
   const faultNs = `${monotonicNs()}`
   body = '<title>Shop</title><p>Could not connect with hunter2</p>'
   await send()
-  const { changes } = responseChanges.parse((await post('/responses/compare', { faultNs })).json())
-  const text = 'Could not connect with ***'
-  assert.partialDeepStrictEqual(changes, [
-    { request: 'plain', kind: 'error-page', text, condition: { contains: 'Anvil' } },
-    { request: 'stated', kind: 'accepted-error-page', text },
+  const { samples } = sampleReply.parse((await post('/responses/sample', { faultNs })).json())
+  const variants = [{ page: { blocks: ['Shop', 'Could not connect with #'] }, lacked: ['Anvil'], isLast: true }]
+  assert.partialDeepStrictEqual(samples, [
+    { request: 'plain', hasCondition: false, healthy: [{ blocks: ['Shop', 'Anvil'] }], variants },
+    { request: 'stated', hasCondition: true, variants },
   ])
 
-  await post('/responses/adopt', { changes: changes.slice(0, 1) })
+  const text = 'Could not connect with ***'
+  const change = { request: 'plain', step: 0, status: 200, kind: 'error-page', text, missing: '', isLearned: true }
+  await post('/responses/adopt', { changes: [{ ...change, condition: { contains: 'Anvil' } }] })
   assert.partialDeepStrictEqual(await send(), [{ outcome: 'failed', status: 200, errorText: text }, { outcome: 'ok' }])
 })

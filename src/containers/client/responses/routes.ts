@@ -1,7 +1,7 @@
 // Serves the routes of src/schema/load/responses.ts.
 import type { FastifyInstance } from 'fastify'
 import type { DriverSettings, WrittenKey } from '#schema/load/driver.ts'
-import { compareRequest, responseChanges, withConditions } from '#schema/load/responses.ts'
+import { adoptRequest, sampleRequest, withConditions } from '#schema/load/responses.ts'
 import { expectShape } from '#util/malformed.ts'
 import { type ConfiguredDriver, finalReadTimeoutMs } from '../drivers/driver.ts'
 import type { ResponseLog } from './response-log.ts'
@@ -12,13 +12,13 @@ interface Workload {
 }
 
 export function addResponseRoutes(control: FastifyInstance, responses: ResponseLog, workload: Workload): void {
-  control.post('/responses/compare', async ({ body }) => {
+  control.post('/responses/sample', async ({ body }) => {
     const { settings, driver } = workload.current()
     const findStored = async (writes: readonly WrittenKey[]) =>
       (await driver.finalRead(writes, finalReadTimeoutMs)).map(([key]) => key)
-    return { changes: await responses.compare(settings, BigInt(expectShape(compareRequest, body).faultNs), findStored) }
+    return { samples: await responses.describe(settings, BigInt(expectShape(sampleRequest, body).faultNs), findStored) }
   })
   control.post('/responses/adopt', ({ body }) =>
-    workload.replace(withConditions(workload.current().settings, expectShape(responseChanges, body).changes)),
+    workload.replace(withConditions(workload.current().settings, expectShape(adoptRequest, body).changes)),
   )
 }

@@ -1,4 +1,5 @@
 // Measures the cells of one case of a map (contributing/resilience-map.md).
+import { responseChangesOf } from '../pages/under-load.ts'
 import { type FaultRecord, isUnproven } from '#schema/journal/journal.ts'
 import {
   type Behavior,
@@ -160,7 +161,7 @@ function recoveryOf(
 }
 
 function requestCell(column: Column, scene: Scene): MapCell {
-  const change = scene.drill.context.record.evidence.responseChanges?.find(({ request }) => request === column.name)
+  const change = responseChangesOf(scene.drill.context.record).find(({ request }) => request === column.name)
   const miscounted = change?.kind === 'error-page' ? unknown('its error pages counted as successes') : undefined
   const finding = findObstacle(scene) ?? miscounted ?? judgeRequest(column, scene)
   const { behavior } = finding

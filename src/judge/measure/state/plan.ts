@@ -24,7 +24,7 @@ function suggestForFiles({ location, item, isWanted }: Part, topology: Topology)
   const ofDatabases = databases.map((database) => accept(locationOf({ service, path: database }), runningDatabase))
   if (databases.includes(path!)) return ofDatabases
   if (isCopied(item, topology))
-    return databases.length > 0 ? ofDatabases : [accept(location, 'only if the app may discard the copy')]
+    return databases.length > 0 || isWanted ? ofDatabases : [accept(location, 'only if the app may discard the copy')]
   if (place === 'output')
     return [accept(location, 'only if the job may write other files; a key must be supplied instead')]
   if (isDisposable(item) && !isWanted) return [accept(location, 'its name suggests that nobody needs this data')]

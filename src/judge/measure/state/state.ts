@@ -2,8 +2,8 @@
 // behind explains the loss.
 import { type ComparedPage, locationOf, type StateComparison, type StateItem } from '#schema/record/app-state.ts'
 import type { History } from '../history/history.ts'
+import { type JudgedPage, judgePages } from '../pages/after-move.ts'
 import { type Assessment, assessItem, isDisposable } from './assess.ts'
-import { findDefect } from './pages.ts'
 
 export interface AssessedItem extends StateItem {
   readonly assessment: Assessment
@@ -16,8 +16,8 @@ export interface Move extends StateComparison {
    */
   readonly isConclusive: boolean
   /** The pages that do not work even with a new login, the most telling first. */
-  readonly broken: readonly ComparedPage[]
-  readonly unanswered: readonly ComparedPage[]
+  readonly broken: readonly JudgedPage[]
+  readonly unanswered: readonly JudgedPage[]
   /** The pages that work only with a new login. */
   readonly loggedOut: readonly ComparedPage[]
   /** The parts that did not reach a successor, and whose loss could explain a symptom. */
@@ -28,21 +28,8 @@ export interface Move extends StateComparison {
   readonly suspected: readonly AssessedItem[]
 }
 
-/** Orders pages as examples. A path without secrets is the best, and a short one is easiest to try. */
-function byClarity(left: ComparedPage, right: ComparedPage): number {
-  const rank = ({ name, namedFolders }: ComparedPage): number =>
-    Number(name.includes('***') || !name.startsWith('/')) + Number(!namedFolders)
-  return rank(left) - rank(right) || left.name.length - right.name.length
-}
-
-function measureMove(comparison: StateComparison, history: History): Move {
-  const { pages } = comparison
-  const { unanswered = [], broken = [] } = Object.groupBy(pages.toSorted(byClarity), ({ reading }) => {
-    const defect = findDefect(reading)
-    if (defect === null) return 'working'
-    return defect === 'no-answer' ? 'unanswered' : 'broken'
-  })
-  const loggedOut = pages.filter(({ withOldLogin: old }) => old && ![null, 'no-answer'].includes(findDefect(old)))
+function measureMove(comparison: StateComparison, next: StateComparison | undefined, history: History): Move {
+  const { broken, unanswered, loggedOut } = judgePages(comparison.pages, next?.pages)
 
   const items = comparison.items.map((item) => ({ ...item, assessment: assessItem(item, history) }))
   const needed = items.filter((item) => broken.some(({ namedFolders }) => namedFolders?.includes(locationOf(item))))
@@ -59,5 +46,6 @@ function measureMove(comparison: StateComparison, history: History): Move {
 }
 
 export function measureMoves(history: History): readonly Move[] {
-  return history.record.evidence.appState?.comparisons.map((comparison) => measureMove(comparison, history)) ?? []
+  const comparisons = history.record.evidence.appState?.comparisons ?? []
+  return comparisons.map((comparison, index) => measureMove(comparison, comparisons[index + 1], history))
 }

@@ -5,9 +5,9 @@ import { EditNeeded, EnvironmentError } from '#util/errors.ts'
 import { publishedPortOf } from '../compose-model.ts'
 import type { Definition } from '../definition.ts'
 import type { ComposeWorld } from '../health.ts'
-import { crawl, type Crawler, type Entrance } from '../search/crawl.ts'
+import { visitHome, type Visitor, type Entrance } from '../search/port-pages.ts'
 import { findServers, type Server } from '../search/entrances.ts'
-import { crawlerOf } from '../search/find-requests.ts'
+import { visitorOf } from '../search/find-requests.ts'
 import { escapePattern } from './values.ts'
 
 export interface Frontend {
@@ -39,7 +39,7 @@ export interface FrontendOptions {
 }
 
 async function frontendOf(
-  crawler: Crawler,
+  visitor: Visitor,
   { outline }: Definition,
   { instance }: Server,
   entrance: Entrance,
@@ -53,8 +53,8 @@ async function frontendOf(
   // Prefer the Host that developers use, localhost with the published port. The app's CSRF and cookie settings accept
   // it.
   const usual = publishedPort === undefined ? {} : { Host: local[0]! }
-  const { value: home } = await crawl({ ...entrance, headers: usual }, crawler).next()
-  const { Host: host = url.host, 'X-Forwarded-Proto': protocol } = (home as { headers: Record<string, string> }).headers
+  const home = await visitHome({ ...entrance, headers: usual }, visitor)
+  const { Host: host = url.host, 'X-Forwarded-Proto': protocol } = home.headers
   return {
     origin: entrance.origin,
     target: { host: targetName({ site: instance.site, service: instance.networkOwner }), port },
@@ -97,7 +97,7 @@ export async function findFrontends(
     ) !== undefined
   const others = all.filter((candidate) => candidate !== first && (isPublished(candidate) || aliasesOf.has(candidate)))
   const describe = async (candidate: (typeof all)[number]): Promise<Frontend> => {
-    const frontend = await frontendOf(crawlerOf(world, options), definition, candidate.server, candidate.entrance)
+    const frontend = await frontendOf(visitorOf(world, options), definition, candidate.server, candidate.entrance)
     const found = frontend.aliases.filter((host) => aliases.every((alias) => alias.host !== host))
     const stated = (aliasesOf.get(candidate) ?? []).map(({ host }) => host)
     return { ...frontend, aliases: [...found, ...stated] }

@@ -17,7 +17,7 @@ import { z } from 'zod'
 import type { Gateway } from '#stacks/plugin.ts'
 import { EnvironmentError, messageOf, reasonOf } from '#util/errors.ts'
 import { mapStrings } from '#util/json-strings.ts'
-import { loopback } from '../search/links.ts'
+import { loopback } from '../crawl/links.ts'
 import {
   blockedPathOf,
   confiningPolicy,

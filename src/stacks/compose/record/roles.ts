@@ -1,7 +1,7 @@
 // Selects the requests of a recording that may be its login, its write, a read, or a page that is worth measuring.
 import type { ValueSource } from '#schema/load/http-template.ts'
 import { findSecretSpans } from '#util/secret-patterns.ts'
-import { isHarmless, shapeOf } from '../search/links.ts'
+import { isHarmless, shapeOf } from '../crawl/links.ts'
 import {
   bodyValuesOf,
   type Exchange,

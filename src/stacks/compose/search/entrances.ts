@@ -6,7 +6,7 @@ import { findInstances } from '../placement.ts'
 import { readListeningPorts } from '../ports.ts'
 import { recognize } from '../recognize.ts'
 import type { Instance } from '../topology.ts'
-import type { Entrance } from './crawl.ts'
+import type { Entrance } from './port-pages.ts'
 
 /** The ports of mail, shells, debuggers, Erlang nodes and database proxies. They get no request. */
 const otherProtocols = new Set([

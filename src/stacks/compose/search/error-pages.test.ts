@@ -11,16 +11,24 @@ async function save(yaml: string, change: Partial<ResponseChange>, overrides: st
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-conditions-'))
   const path = join(folder.path, 'firedrill.yaml')
   await writeFile(path, yaml)
-  const common = { request: 'check', step: 0, status: 200, kind: 'error-page', text: '', missing: '' } as const
+  const common = {
+    request: 'check',
+    step: 0,
+    status: 200,
+    kind: 'error-page',
+    text: '',
+    missing: '',
+    isLearned: true,
+  } as const
   await saveCondition(await readSourceFile(path, overrides), { ...common, condition: { contains: 'A: b' }, ...change })
   return readFile(path, 'utf8')
 }
 
 test('a condition is added to its request, and the comments remain', async () => {
-  const write = 'workload:\n  write:\n    - get: a # form\n    - post: b # save\n'
+  const steps = 'workload:\n  check:\n    - get: a # form\n    - post: b # save\n'
   assert.equal(
-    await save(`${write}  # next\n  read: { get: c }\n`, { request: 'write', step: 1 }),
-    `${write}      contains: "A: b" # firedrill saw an error page with status 200.\n  # next\n  read: { get: c }\n`,
+    await save(`${steps}  # next\n  read: { get: c }\n`, { step: 1 }),
+    `${steps}      contains: "A: b" # firedrill saw an error page with status 200.\n  # next\n  read: { get: c }\n`,
   )
   assert.equal(
     await save('workload:\n  requests:\n    home: { get: a } # reaches db\n', { request: 'home' }),

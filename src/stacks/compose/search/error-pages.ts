@@ -1,16 +1,16 @@
 // Finds the error pages that a drill has counted as successes, and gives their requests a condition that rejects them.
 import {
   formatCondition,
-  isLearned,
   type ResponseChange,
-  responseChanges,
+  type ResponseSamples,
+  sampleReply,
   withConditions,
 } from '#schema/load/responses.ts'
-import { isNamedRequest } from '#schema/load/http-template.ts'
 import { type DriverSettings, workloadReply } from '#schema/load/driver.ts'
 import { areasOf } from '#schema/topology/layout.ts'
-import { describeChange, readSourceFile, type SourceFile } from '#stacks/plugin.ts'
+import { describeChange, findResponseChanges, readSourceFile, type SourceFile } from '#stacks/plugin.ts'
 import { messageOf } from '#util/errors.ts'
+import { mapStrings } from '#util/json-strings.ts'
 import type { ComposeWorld } from '../health.ts'
 import { displayPath } from '../source-file.ts'
 import { hasHttpWorkload } from '../topology.ts'
@@ -18,7 +18,6 @@ import { addToTopology } from './edit-topology.ts'
 
 /** This timeout is long, because a client may have to look up a few keys. */
 const timeoutMs = 60_000
-const worstFirst = ['error-page', 'accepted-error-page', 'degraded']
 
 /**
  * The conditions that could not be saved in the topology file, by that file's path. They are kept in memory, because
@@ -37,7 +36,7 @@ interface StatedRequest {
 }
 
 const pathOf = ({ request }: ResponseChange): readonly string[] =>
-  isNamedRequest(request) && request !== 'check' ? ['workload', 'requests', request] : ['workload', request]
+  request === 'check' ? ['workload', request] : ['workload', 'requests', request]
 
 /** @throws Error if the file cannot be changed */
 export async function saveCondition(file: SourceFile, change: ResponseChange): Promise<void> {
@@ -65,28 +64,25 @@ async function describeSaving({ topology }: ComposeWorld, change: ResponseChange
   }
 }
 
-/** Returns at most one change for each request. */
 export async function learnFromResponses(
   world: ComposeWorld,
   faultNs: bigint,
   say: (text: string) => void,
-): Promise<readonly ResponseChange[]> {
+): Promise<readonly ResponseSamples[]> {
   if (!hasHttpWorkload(world.topology)) return []
   const clients = areasOf(world.topology).map((area) => `client.${area}`)
   const call = { method: 'POST', timeoutMs } as const
-  const compare = { ...call, path: '/responses/compare', body: { faultNs: `${faultNs}` }, reply: responseChanges }
-  const replies = await Promise.all(clients.map((client) => world.gateway.control(client, compare)))
-  const all = replies
-    .flatMap((reply) => reply.changes)
-    .map((change) => ({ ...change, text: world.redact(change.text), missing: world.redact(change.missing) }))
-    .toSorted((left, right) => worstFirst.indexOf(left.kind) - worstFirst.indexOf(right.kind))
-  const changes = [...Map.groupBy(all, ({ request }) => request).values()].map(([worst]) => worst!)
+  const sample = { ...call, path: '/responses/sample', body: { faultNs: `${faultNs}` }, reply: sampleReply }
+  const replies = await Promise.all(clients.map((client) => world.gateway.control(client, sample)))
+  const samples = replies
+    .flatMap((reply) => reply.samples)
+    .map(({ request, ...texts }) => ({ request, ...mapStrings(texts, (text) => world.redact(text)) }))
 
-  const learned = changes.filter(isLearned)
-  if (learned.length === 0) return changes
+  const learned = findResponseChanges(samples, world.topology).filter(({ isLearned }) => isLearned)
+  if (learned.length === 0) return samples
   const adopt = { ...call, path: '/responses/adopt', body: { changes: learned }, reply: workloadReply }
   await Promise.all(clients.map((client) => world.gateway.control(client, adopt)))
   for (const change of learned)
     say(`the request "${change.request}" ${describeChange(change)}; ${await describeSaving(world, change)}`)
-  return changes
+  return samples
 }

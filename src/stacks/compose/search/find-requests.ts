@@ -14,7 +14,7 @@ import { findSetupHint, formatResponse } from '../setup/symptoms.ts'
 import { displayPath } from '../source-file.ts'
 import { findSignsOfStart, patienceMs, retryAfterStart, visit } from '../start-evidence.ts'
 import { refuseExited } from '../startup.ts'
-import { crawl, type Crawler, type Entrance, type Page, type PageRequest } from './crawl.ts'
+import { type Entrance, type Page, type PageRequest, pagesOfPort, type Visitor } from './port-pages.ts'
 import { addToTopology, checkComment, foundComment, toFlow } from './edit-topology.ts'
 import { findServers, type Server } from './entrances.ts'
 import { counterReaderOf, nodeOf } from './counters.ts'
@@ -49,7 +49,7 @@ function isLastResort({ url, response }: Page, { healthPaths }: Entrance): boole
   return pathname !== '/' && (healthPaths.includes(pathname) || healthPath.test(pathname))
 }
 
-export function crawlerOf(world: ComposeWorld, { signal }: ReadyOptions): Crawler {
+export function visitorOf(world: ComposeWorld, { signal }: ReadyOptions): Visitor {
   return {
     visit(request) {
       throwIfInterrupted(signal)
@@ -132,9 +132,9 @@ class RequestSearch {
   }
 
   async #searchPort(meter: TrafficMeter, server: Server, entrance: Entrance): Promise<void> {
-    const crawler = crawlerOf(this.#world, this.#options)
+    const visitor = visitorOf(this.#world, this.#options)
     const postponed: Page[] = []
-    for await (const page of crawl(entrance, crawler)) {
+    for await (const page of pagesOfPort(entrance, visitor)) {
       this.#options.note?.(`searching for requests: ${page.url}`)
       this.#tried.set(page, page.response ? `status ${page.response.status}` : 'no HTTP response')
       if (page.isHome || page.response?.status === 500) await this.#requireSetUp(page)

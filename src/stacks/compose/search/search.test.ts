@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ResponseSummary } from '#schema/load/http-template.ts'
 import { isInstaller, lacksSchema } from '../setup/symptoms.ts'
-import { crawl, type PageRequest } from './crawl.ts'
+import { type PageRequest, pagesOfPort } from './port-pages.ts'
 import { withAddition } from './edit-topology.ts'
 import { nameRequests, suggestWorkload } from './find-requests.ts'
 
@@ -18,7 +18,7 @@ async function crawlSite(serve: (path: string, host?: string) => Partial<Respons
     return { succeeded: 1, problem: null, response }
   }
   const entrance = { origin, healthPaths: [], publicHosts: ['shop.example'] }
-  const pages = await Array.fromAsync(crawl(entrance, { visit, isSecret: (text) => text.includes('hunter2') }))
+  const pages = await Array.fromAsync(pagesOfPort(entrance, { visit, isSecret: (text) => text.includes('hunter2') }))
   return pages.flatMap(({ url, response }) => (response?.status === 200 ? url.slice(origin.length) : []))
 }
 

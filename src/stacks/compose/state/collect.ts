@@ -1,25 +1,22 @@
-// Collects the pages, images and downloads that the workload's user reaches.
+// Collects the pages, images and downloads that the workload's user reaches. A link may act on a GET request, so a page
+// counts only if it still works after the whole crawl, and the record lists whatever the crawl has made vanish.
+import { isSpoiled } from '#stacks/plugin.ts'
 import type { BrowsedResponse } from '#schema/load/browse.ts'
 import type { WrittenKey } from '#schema/load/driver.ts'
-import { selectElements } from '#util/html.ts'
+import type { DroppedPage } from '#schema/record/app-state.ts'
+import type { PageFacts } from '#schema/load/page.ts'
+import { asksForPassword } from '#util/html.ts'
 import { newKey } from '#util/keys.ts'
-import { parseJson } from '#util/parse-json.ts'
-import { isSafeToGet, linksIn, loopback, ownReferencesIn, pathOf, resolveLinks, shapeOf } from '../search/links.ts'
-import type { Address, Browse, Visit } from './browser.ts'
+import { Crawler } from '../crawl/crawler.ts'
+import { hasWord, isFileLike, isSafeToGet, pathOf } from '../crawl/links.ts'
+import { type Address, factsOf, nameOf, type Site, type Visit, visitAll } from './browser.ts'
 
 export interface CollectedPage {
   readonly address: Address
+  /** The URL at which its redirects end. */
+  readonly url: string
   /** The responses from before other containers took over, all of which were successful. */
-  readonly visits: readonly Visit[]
-}
-
-export interface Site {
-  readonly browse: Browse
-  /** The number of known pages that may be requested at once. */
-  readonly concurrency: number
-  /** The names of the workload's requests. */
-  readonly requests: readonly string[]
-  readonly ignored: readonly RegExp[]
+  readonly before: readonly PageFacts[]
 }
 
 export interface Budget {
@@ -27,21 +24,30 @@ export interface Budget {
   readonly withinMs: number
 }
 
+export interface Collection {
+  readonly pages: readonly CollectedPage[]
+  readonly dropped: readonly DroppedPage[]
+  /** The paths that were requested. A later crawl skips them, so that it repeats no action. */
+  readonly tried: readonly string[]
+  readonly isCutShort: boolean
+}
+
+interface CrawledPage {
+  readonly address: Address
+  readonly visits: Visit[]
+}
+
 const maxPerShape = 3
-const repeatedPageCost = 20
 const maxPathLength = 1000
 const tooManyRequests = 429
-/**
- * Matches the paths that hold no state: code, which comes with the image, and pages that describe the servers or call
- * third parties.
- */
-const statelessPath =
-  /\.(css|m?js|map|woff2?|ttf|eot)(\?|$)|(?<![a-z])(health\w*|(ready|live)z?|status|metrics|monitor\w*|debug|swagger|refresh|sync|authorize|oauth\d?)(?![a-z])/i
+const deniedStatuses = new Set([401, 403])
+/** Matches the words of pages that describe the servers or call third parties. */
+const statelessWord =
+  /(?<![a-z])(health\w*|(ready|live)z?|status|metrics|monitor\w*|debug|swagger|refresh|sync|authorize|oauth\d?)(?![a-z])/
 /** Matches a link that performs an action, belongs to one session, or expires. */
 const signedLink = /[?&][^=&]*(nonce|token|[cx]srf|sesskey|signature|expires)[^=&]*=|[?&](sig|hmac)=/i
-const filePath = /\.(?!php|html?|aspx?|jsp)[a-z\d]{2,5}(\?|$)|avatar|attachment|download|upload|media|\/raw\//i
 
-export const isSuccessful = ({ response, isAccepted }: Visit, { path }: Address): boolean =>
+const isSuccessful = ({ response, isAccepted }: Visit, { path }: Address): boolean =>
   response !== undefined && (path === undefined ? isAccepted : response.status < 300)
 
 /**
@@ -53,81 +59,19 @@ function parentsOf({ url }: BrowsedResponse): readonly string[] {
   return segments.map((_, index) => segments.slice(0, index + 1).join('/') || '/')
 }
 
-const idOf = ({ path }: Address): number => Number(/\/(\d+)\b(?!.*\/\d)/.exec(path!)?.[1] ?? 0)
+/** Whether a link has led to another page, as an action does. A download may redirect to a URL that expires. */
+function leadsElsewhere({ responses, response }: Visit): boolean {
+  if (response === undefined || responses[0]!.location === undefined) return false
+  const target = pathOf(new URL(response.url))
+  return response.body !== null && !isFileLike(target) && !signedLink.test(target)
+}
 
-/** The paths that are still to be visited. Those in the least visited part of the site come first. */
-class Frontier {
-  readonly #ignored: readonly RegExp[]
-  readonly #seen: Set<string>
-  readonly #ownHosts = new Set<string>()
-  readonly #queue: Address[] = []
-  readonly #visits = new Map<string, number>()
-
-  constructor(ignored: readonly RegExp[], known: readonly CollectedPage[]) {
-    this.#ignored = ignored
-    this.#seen = new Set(known.flatMap(({ address }) => address.path ?? []))
-  }
-
-  add(from: Address, paths: readonly string[], place: 'first' | 'last'): void {
-    const isWanted = (path: string): boolean =>
-      path.length <= maxPathLength &&
-      isSafeToGet(path) &&
-      ![statelessPath, signedLink, ...this.#ignored].some((pattern) => pattern.test(path))
-    const added = [...new Set(paths).difference(this.#seen)].filter(isWanted)
-    for (const path of added) this.#seen.add(path)
-    this.#queue.splice(place === 'first' ? 0 : Infinity, 0, ...added.map((path) => ({ ...from, path })))
-  }
-
-  /**
-   * Adds a response's links. Images and the URLs of an API may name any host, because they often have the app's public
-   * one.
-   */
-  addLinks(from: Address, { url, body, location }: BrowsedResponse, place: 'first' | 'last'): void {
-    const text = body ?? ''
-    const redirects = resolveLinks(location === undefined ? [] : [location], url)
-    for (const { host } of [new URL(url), ...redirects, ...resolveLinks(ownReferencesIn(text), url)])
-      this.#ownHosts.add(host)
-    const isJson = parseJson(text) !== null
-    const media = isJson ? [] : selectElements(':is(img, source, video, audio, embed)[src]', text)
-    const sources = media.map(({ attribs }) => attribs['src']!)
-    const links = resolveLinks(linksIn(text), url).filter(
-      ({ host, hostname }) => isJson || this.#ownHosts.has(host) || loopback.test(hostname),
-    )
-    this.add(from, [...redirects, ...resolveLinks(sources, url), ...links].map(pathOf), place)
-  }
-
-  next(): Address | undefined {
-    const open = this.#queue.filter(({ path }) => this.#count(shapeOf(path!)) < maxPerShape)
-    const costs = open.map(({ path }) => this.#costOf(path!))
-    const cheapest = open[costs.indexOf(Math.min(...costs))]
-    if (cheapest === undefined) return undefined
-    // Of similar paths, take the one with the lowest ID. The oldest item comes from `setup` and may have attached
-    // files, whereas a list shows the workload's own writes first.
-    const alike = open.filter(({ path }) => shapeOf(path!) === shapeOf(cheapest.path!))
-    const address = alike.toSorted((left, right) => idOf(left) - idOf(right))[0]!
-    this.#queue.splice(this.#queue.indexOf(address), 1)
-    for (const group of Frontier.#groupsOf(address.path!)) this.#visits.set(group, this.#count(group) + 1)
-    return address
-  }
-
-  /** Ranks a path. A file comes before a page, and the same page with other parameters rarely needs other data. */
-  #costOf(path: string): number {
-    const [, samePage = 0, ...sections] = Frontier.#groupsOf(path).map((group) => this.#count(group))
-    return sections.reduce((sum, count) => sum + count, repeatedPageCost * samePage - Number(filePath.test(path)))
-  }
-
-  #count(group: string): number {
-    return this.#visits.get(group) ?? 0
-  }
-
-  /** Files are counted apart from pages, so that a large section of the site does not hide its downloads. */
-  static #groupsOf(path: string): readonly string[] {
-    const [pathname = ''] = path.split('?')
-    const kind = filePath.test(path) ? 'file' : 'page'
-    const segments = pathname.split('/')
-    const sections = [2, 3].map((depth) => `${kind} ${depth} ${segments.slice(0, depth).join('/')}`)
-    return [shapeOf(path), `path ${pathname}`, ...sections]
-  }
+/** Logs in again if the page is denied, because an earlier link may have ended the session. */
+async function visitLoggedIn({ browse }: Site, address: Address): Promise<Visit> {
+  const visit = await browse(address, { login: 'current' })
+  const { status = 0, body } = visit.response ?? {}
+  const isDenied = deniedStatuses.has(status) || asksForPassword(body ?? '')
+  return isDenied && visit.hasLogin ? browse(address, { login: 'new' }) : visit
 }
 
 /** Sends the first request of the workload, with a new login if it needs one. A write gets a key of its own. */
@@ -142,36 +86,81 @@ export async function sendFirstRequest({ browse, requests }: Site): Promise<Visi
 }
 
 /** Writes once, and then visits the workload's other requests and all that their responses lead to. */
-export async function collectPages(
-  site: Site,
-  known: readonly CollectedPage[],
-  budget: Budget,
-): Promise<Readonly<{ pages: readonly CollectedPage[]; isCutShort: boolean }>> {
-  const { browse, requests } = site
-  const frontier = new Frontier(site.ignored, known)
-  const pages: CollectedPage[] = []
-  const { written, responses } = await sendFirstRequest(site)
-  const first = { request: requests[0]!, written }
-  for (const response of responses) frontier.addLinks(first, response, 'last')
-  frontier.add(first, ['/', ...responses.flatMap(parentsOf)], 'last')
-
-  const named = requests.filter((name) => name !== 'write').map((request): Address => ({ request, written }))
-  const deadlineMs = performance.now() + budget.withinMs
-  for (let tried = 0; tried < 2 * budget.pages && pages.length < budget.pages; tried += 1) {
-    const address = named.shift() ?? frontier.next()
-    if (address === undefined) break
-    if (address.path !== undefined && performance.now() > deadlineMs) return { pages, isCutShort: true }
-    const visit = await browse(address, { login: 'current' })
-    // Stop at the app's rate limit, because further requests would use up the quota that the load needs.
-    if (visit.response?.status === tooManyRequests) return { pages, isCutShort: true }
-    if (!isSuccessful(visit, address)) continue
-    const isOfWorkload = address.path === undefined
-    for (const response of visit.responses) frontier.addLinks(address, response, isOfWorkload ? 'first' : 'last')
-    if (isOfWorkload) frontier.add(address, parentsOf(visit.response!), 'last')
-    // A single-page app answers every path with the same document.
-    const { body } = visit.response!
-    if (isOfWorkload || body === null || pages.every(({ visits }) => visits[0]!.response!.body !== body))
-      pages.push({ address, visits: [visit] })
+async function crawl(site: Site, crawler: Crawler, budget: Budget) {
+  const { browse, requests, ignored } = site
+  const pages: CrawledPage[] = []
+  const others: CrawledPage[] = []
+  /** For each path, the address of the response that first linked to it, whose origin and headers it takes. */
+  const sources = new Map<string, Address>()
+  function addLinks(source: Address, responses: readonly BrowsedResponse[], paths: readonly string[]): void {
+    const links = [...responses.flatMap((response) => crawler.linksOf(response)), ...paths]
+    for (const path of links) sources.set(path, sources.get(path) ?? source)
+    crawler.add(links, source.path === undefined ? 'first' : 'last')
   }
-  return { pages, isCutShort: false }
+
+  const { written, responses } = await sendFirstRequest(site)
+  addLinks({ request: requests[0]!, written }, responses, ['/', ...responses.flatMap(parentsOf)])
+  function* addresses(): Generator<Address> {
+    for (const request of requests)
+      if (request !== 'write' && !ignored.some((pattern) => pattern.test(request))) yield { request, written }
+    for (const path of crawler.paths()) {
+      crawler.countVisit(path)
+      yield { ...sources.get(path)!, path }
+    }
+  }
+
+  const deadlineMs = performance.now() + budget.withinMs
+  for (const address of addresses().take(2 * budget.pages)) {
+    const isOfWorkload = address.path === undefined
+    if (pages.length === budget.pages) break
+    if (!isOfWorkload && performance.now() > deadlineMs) return { pages, others, isCutShort: true }
+    const visit = await visitLoggedIn(site, address)
+    // Stop at the app's rate limit, because further requests would use up the quota that the load needs.
+    if (visit.response?.status === tooManyRequests) return { pages, others, isCutShort: true }
+    const isDetour = !isOfWorkload && leadsElsewhere(visit)
+    // The link may have been a logout. Its target is visited as a page of its own, so the link is never used again.
+    if (isDetour) await browse(address, { login: 'new', keepsLogin: true })
+    const hasSucceeded = isSuccessful(visit, address)
+    if (hasSucceeded) addLinks(address, visit.responses, isOfWorkload ? parentsOf(visit.response!) : [])
+    // A single-page app answers every path with the same document.
+    const body = visit.response?.body
+    const isRepeated = !isOfWorkload && body !== null && pages.some(({ visits }) => visits[0]!.response!.body === body)
+    const list = hasSucceeded && !isDetour && !isRepeated ? pages : others
+    list.push({ address, visits: [visit] })
+  }
+  return { pages, others, isCutShort: false }
+}
+
+/** @param tried the paths that an earlier crawl has requested */
+export async function collectPages(site: Site, tried: readonly string[], budget: Budget): Promise<Collection> {
+  const isWanted = (path: string): boolean =>
+    path.length <= maxPathLength &&
+    !tried.includes(path) &&
+    isSafeToGet(path) &&
+    !hasWord(path, statelessWord) &&
+    ![signedLink, ...site.ignored].some((pattern) => pattern.test(path))
+  const crawler = new Crawler({ isWanted, maxPerShape, hosts: [] })
+  const { pages, others, isCutShort } = await crawl(site, crawler, budget)
+
+  // The second response shows what the crawl has changed, and the third what a write changes.
+  for await (const [page, visit] of visitAll(pages, site, 'current')) page.visits.push(visit)
+  await sendFirstRequest(site)
+  for await (const [page, visit] of visitAll(pages, site, 'current')) page.visits.push(visit)
+
+  const linksIn = (round: number): ReadonlySet<string> =>
+    new Set(pages.flatMap(({ visits }) => visits[round]!.responses.flatMap((response) => crawler.linksOf(response))))
+  // A later crawl runs under load, whose new rows displace links too.
+  const unlinked = tried.length === 0 ? linksIn(0).difference(linksIn(1)) : new Set()
+  const kept: CollectedPage[] = []
+  const dropped: DroppedPage[] = []
+  for (const page of [...pages, ...others]) {
+    const { address, visits } = page
+    const responses = visits.map((visit) => factsOf(address, visit, site.redact))
+    const isKept =
+      pages.includes(page) && visits.every((visit) => isSuccessful(visit, address)) && !isSpoiled(responses)
+    if (isKept) kept.push({ address, url: visits[0]!.response!.url, before: responses })
+    else dropped.push({ name: nameOf(address, site.redact), responses, isUnlinked: unlinked.has(address.path) })
+  }
+  const requested = [...pages, ...others].flatMap(({ address }) => address.path ?? [])
+  return { pages: kept, dropped, tried: [...tried, ...requested], isCutShort }
 }

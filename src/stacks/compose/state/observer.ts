@@ -1,7 +1,7 @@
 // Finds the state that stays behind when other containers, or a restored store, take over.
-import { type DrillRecord, findDefect, type Observation, type Observer, type ObserverScope } from '#stacks/plugin.ts'
+import { type DrillRecord, type Observation, type Observer, type ObserverScope } from '#stacks/plugin.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { type ComparedPage, locationOf, type StateComparison } from '#schema/record/app-state.ts'
+import { type ComparedPage, type DroppedPage, locationOf, type StateComparison } from '#schema/record/app-state.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
 import type { Runbook, SingleStep } from '#schema/runbook/runbook.ts'
 import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
@@ -12,12 +12,11 @@ import { redactMarked } from '#util/issued-secrets.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { ComposeWorld } from '../health.ts'
 import { type ComposeTopology, hasHttpWorkload } from '../topology.ts'
-import { browserOf } from './browser.ts'
-import { type CollectedPage, collectPages, type Site, sendFirstRequest } from './collect.ts'
-import { keepStablePages, type RevisitedPage, revisitPages } from './compare-pages.ts'
+import { browserOf, nameOf, type Site } from './browser.ts'
+import { type Budget, type CollectedPage, collectPages, sendFirstRequest } from './collect.ts'
 import { namesIn } from './folders.ts'
 import { compareHolders, displacingKinds, type Holders, type InventoryItem, listHolders } from './inventory.ts'
-import { findReturnedText } from './lacked-text.ts'
+import { type RevisitedPage, revisitPages } from './revisit.ts'
 
 /** The limits on collecting pages. After a move, only the pages of one further write are added. */
 const budgets = { first: { pages: 80, withinMs: 60_000 }, later: { pages: 8, withinMs: 10_000 } }
@@ -64,8 +63,8 @@ class StateObservation implements Observation {
   readonly #comparisons: StateComparison[] = []
   readonly #steps = new Map<string, DrillRecord['steps'][number]>()
   #pages: readonly CollectedPage[] = []
-  /** The pages of the latest comparison in which the app worked, in their order there. */
-  #revisited: readonly RevisitedPage[] = []
+  #droppedPages: readonly DroppedPage[] = []
+  #triedPaths: readonly string[] = []
   /** The containers that serve, with their files. Undefined until the first fault is due. */
   #holders: Holders | undefined
   #comparedChanges = 0
@@ -85,14 +84,9 @@ class StateObservation implements Observation {
 
   /** Collects the pages. They are older than the drill's marker keys, so no RPO allows their loss. */
   async collect(): Promise<void> {
+    // This happens before the load starts, because it could otherwise overload the app and distort the baseline.
     await this.#attempt(async () => {
-      const site = this.#siteIn(this.#areas[0]!)
-      const { pages, isCutShort } = await collectPages(site, [], budgets.first)
-      // Write once more and revisit the pages, to learn what a write changes. This happens before the load starts,
-      // because it could otherwise overload the app and distort the baseline.
-      await sendFirstRequest(site)
-      this.#pages = await keepStablePages(pages, site)
-      this.#isCutShort = isCutShort
+      this.#isCutShort = (await this.#addPages(this.#areas[0]!, budgets.first)).isCutShort
     })
     this.#collectedMs = Math.round(sinceMs(this.#scope.originNs, await this.#world.wan.clockNs()))
   }
@@ -112,11 +106,7 @@ class StateObservation implements Observation {
       if (area === undefined || !(isPlannedMove || isNextFault)) return
       await this.#compare(record, area)
       // Only a planned move gets a new write, because an unplanned one may lose such a recent write.
-      if (isPlannedMove) {
-        const site = this.#siteIn(area)
-        const { pages } = await collectPages(site, this.#pages, budgets.later)
-        this.#pages = [...this.#pages, ...(await keepStablePages(pages, site))]
-      }
+      if (isPlannedMove) await this.#addPages(area, budgets.later)
       await this.#prepareMove(record)
     })
   }
@@ -150,6 +140,7 @@ class StateObservation implements Observation {
     return {
       appState: {
         comparisons: [...this.#comparisons],
+        droppedPages: this.#droppedPages,
         collectedMs: this.#collectedMs,
         isCutShort: this.#isCutShort,
         error: this.#error,
@@ -174,7 +165,16 @@ class StateObservation implements Observation {
       concurrency: concurrencyOf(runbook),
       requests: requests.map(({ name }) => name),
       ignored: (accept?.pages ?? []).map((pattern) => new RegExp(pattern)),
+      redact: this.#redact,
     }
+  }
+
+  async #addPages(area: Area, budget: Budget): Promise<Readonly<{ isCutShort: boolean }>> {
+    const { pages, dropped, tried, isCutShort } = await collectPages(this.#siteIn(area), this.#triedPaths, budget)
+    this.#pages = [...this.#pages, ...pages]
+    this.#droppedPages = [...this.#droppedPages, ...dropped]
+    this.#triedPaths = tried
+    return { isCutShort }
   }
 
   #reachableAreas({ faults }: DrillRecord): readonly Area[] {
@@ -206,15 +206,13 @@ class StateObservation implements Observation {
   async #compare(record: DrillRecord, area: Area): Promise<void> {
     if (this.#holders === undefined || countChanges(record) === this.#comparedChanges) return
     const [world, site] = [this.#world, this.#siteIn(area)]
-    const tools = { ...site, redact: this.#redact, sleep: (ms: number) => world.sleep(ms) }
-    const { revisited, hasLogin, loginError } = await revisitPages(this.#pages, tools)
+    const { revisited, hasLogin, loginError } = await revisitPages(this.#pages, site, (ms) => world.sleep(ms))
     const isServing = (await sendFirstRequest(site)).isAccepted
     // The names of folders are not redacted, or a word that also occurs in a cookie would vanish from the suggested
     // fix.
     const items = await compareHolders(world, record, this.#holders, this.#scope.signal)
     // If the app was not serving at the previous comparison, this one covers the same move and replaces it.
     if (this.#comparisons.at(-1)?.isServing === false) this.#comparisons.pop()
-    if (isServing) await this.#addLackedText(revisited, site)
     this.#comparisons.push({
       command: record.steps.findLast(({ action }) => action !== null)?.command?.kind,
       isServing,
@@ -226,24 +224,15 @@ class StateObservation implements Observation {
     if (isServing) this.#comparedChanges = countChanges(record)
   }
 
-  /** Adds to the previous comparison the text that its pages lacked, and that has now reappeared. */
-  async #addLackedText(revisited: readonly RevisitedPage[], { browse }: Site): Promise<void> {
-    for (const [index, { page, reading, absent }] of this.#revisited.entries()) {
-      if (findDefect(reading) !== null) continue
-      const blocks = { before: absent, now: revisited[index]!.absent }
-      const lackedText = await findReturnedText(page, blocks, { browse, redact: this.#redact })
-      if (lackedText !== undefined) this.#comparisons.at(-1)!.pages[index]!.reading.lackedText = lackedText
-    }
-    this.#revisited = revisited
-  }
-
-  #describe({ page, reading, withOldLogin }: RevisitedPage, items: readonly InventoryItem[]): ComparedPage {
-    const { address, visits } = page
-    const { pathname, search } = new URL(visits[0]!.response!.url)
+  #describe(
+    { address, url, before, after, withOldLogin }: RevisitedPage,
+    items: readonly InventoryItem[],
+  ): ComparedPage {
+    const { pathname, search } = new URL(url)
     const names = namesIn(`${address.path ?? ''}${pathname}${search}`)
     const named = items.filter(({ missingNames }) => missingNames?.isDisjointFrom(names) === false)
-    const name = this.#redact(address.path ?? address.request)
-    return { name, reading, withOldLogin, namedFolders: named.length === 0 ? undefined : named.map(locationOf) }
+    const name = nameOf(address, this.#redact)
+    return { name, before, after, withOldLogin, namedFolders: named.length === 0 ? undefined : named.map(locationOf) }
   }
 }
 

@@ -35,6 +35,12 @@ void test("Wagtail's write creates a page, and does not update the one that auto
 void test("Roundcube's error pages acknowledge no write, and its map shows that the inbox needs the mail server", async (context) => {
   const app = await setUp(context, 'roundcube')
   assert.match(await app.record(saveRoundcubeContact), /# This request reaches mail/)
+  const unknown = await app.firedrill(2, 'run', '--case', 'db-reset')
+  const [, contains] = /contains: "([^"]+)"/.exec(unknown.replaceAll(/\s+/g, ' '))!
+  const { workload } = parse(app.read('firedrill.yaml')) as { workload: { write: object } }
+  const save = ([workload.write].flat() as Record<string, unknown>[]).findLast((step) => 'post' in step)!
+  save['contains'] = contains
+  app.set('workload', workload)
   await drill(app, ['contacts', 'firstname'])
   const map = await app.firedrill(0, 'map', '--service', 'mailserver', '--case', 'reset')
   assert.match(map.replaceAll(/\s+/g, ' '), /Connection to storage server failed/)

@@ -5,11 +5,12 @@ import { selectElements } from '#util/html.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import { parseJson } from '#util/parse-json.ts'
 
-/** Matches the words of a URL that may change data. Some apps act on a GET request. */
+/** Matches the words of a URL that may change data. This is only a precaution, because an action can have any name. */
 const action =
   /(log|sign).?(out|off)|delete|destroy|remove|unsubscribe|shutdown|(?<![a-z])(del|drop|purge|clear|flush|reset|revoke|cancel|disable|toggle|trash|wipe|truncate|restart|reload|stop|kill|quit|exit|crash|cron|seed|migrate|upgrade|(un)?install|setup|pprof)(?![a-z])/
 const staticFile =
   /\.(css|m?js|map|png|jpe?g|gif|svg|ico|webp|avif|woff2?|ttf|mp[34]|pdf|zip|gz|bundle|txt|webmanifest)(\?|$)/
+const filePath = /\.(?!php|html?|aspx?|jsp)[a-z\d]{2,5}(\?|$)|avatar|attachment|download|upload|media|\/raw\//i
 export const loopback = /^(localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1?\])$/
 
 export const pathOf = ({ pathname, search }: URL): string => pathname + search
@@ -19,12 +20,23 @@ const wordsOf = (path: string): string =>
     .replaceAll(/(?<=[a-z])(?=[A-Z])/g, '-')
     .toLowerCase()
 
-/** Whether a GET request is safe to send. In a template, `$` and braces would start a variable or a placeholder. */
-export const isSafeToGet = (path: string): boolean => !action.test(wordsOf(path)) && !/[${}]/.test(wordsOf(path))
+export const isFileLike = (path: string): boolean => filePath.test(path)
+
+/**
+ * Whether a path has one of these words. A file can have any name, so in its path the word must be a whole segment or
+ * parameter, as in `/uploads/7/delete` but not in `/uploads/bus-stop.jpg`.
+ */
+export function hasWord(path: string, words: RegExp): boolean {
+  const text = wordsOf(path)
+  return isFileLike(path) ? text.split(/[/?&=]/).some((part) => words.exec(part)?.[0] === part) : words.test(text)
+}
+
+/** Whether to send a GET request. In a template, `$` and braces would start a variable or a placeholder. */
+export const isSafeToGet = (path: string): boolean => !hasWord(path, action) && !/[${}]/.test(wordsOf(path))
 
 /** Whether a path can be a request of a workload. */
 export const isHarmless = (path: string): boolean =>
-  isSafeToGet(path) && !staticFile.test(wordsOf(path)) && path.length <= 200
+  isSafeToGet(path) && ![action, staticFile].some((pattern) => pattern.test(wordsOf(path))) && path.length <= 200
 
 /** A path without its numbers and parameter values. Pages that differ only in those run the same code. */
 export const shapeOf = (path: string): string => path.replaceAll(/=[^&]*|(?<=\/)\d+/g, '')
