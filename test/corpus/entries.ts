@@ -197,7 +197,7 @@ export const entries: readonly Entry[] = [
   defectInRun('healthy-query', 'none', { verdict: 'pass', why: 'The pool replaces each broken connection.' }),
   polishPages('page-never-returns', 'sticks', {
     verdict: 'unknown',
-    caughtBy: /^error-pages document answered .Nie udało się wczytać/,
+    caughtBy: /^error-pages document answered .Nie udało się wczytać.*contains: "Plan budynku/,
     why: 'After the first database error, a page with status 200 has a Polish error message in place of its document.',
   }),
   polishPages('page-returns', 'none', {

@@ -52,6 +52,7 @@ const examples: Record<string, Record<string, Example>> = {
       before: ['<p>港口大楼的平面图以及建筑师的注释和其他的说明文字</p>'],
       after: '<p>错误</p>',
     },
+    'a short error with a code': { before: ['Jane Roe'], after: 'Błąd 17' },
     'an error with a number': { before: [plan], after: '<p>Błąd 17 podczas wczytywania</p>' },
     'a loss above a growing list': { before: [`${plan}<h2>Notes</h2>`], after: `<h2>Notes</h2>${list(...keys(3))}` },
     'a label of one region': { before: ['Zone west'], after: 'Zone east', next: 'Zone west' },

@@ -71,23 +71,28 @@ function findDisplaceable(healthy: readonly (readonly string[])[], now: readonly
   return last.filter((block, index) => first[index] !== block)
 }
 
-/** Whether two texts differ in one short part only, as do `Saved just now` and `Saved 2 minutes ago`. */
+/**
+ * Whether two texts differ in one short part only, as do `Saved just now` and `Saved 2 minutes ago`. They must share
+ * some text, or any short error with a code would qualify.
+ */
 function differInLabel(left: string, right: string): boolean {
   const shorter = Math.min(left.length, right.length)
-  let shared = 0
-  while (shared < shorter && left[shared] === right[shared]) shared += 1
-  for (let back = 1; shared < shorter && left.at(-back) === right.at(-back); back += 1) shared += 1
-  return Math.max(left.length, right.length) - shared <= policy.maxLabelLength
+  let start = 0
+  while (start < shorter && left[start] === right[start]) start += 1
+  let end = 0
+  while (start + end < shorter && left.at(-1 - end) === right.at(-1 - end)) end += 1
+  const shared = left.slice(0, start) + left.slice(left.length - end)
+  return /\p{L}.|.\p{L}/u.test(shared) && Math.max(left.length, right.length) - shared.length <= policy.maxLabelLength
 }
 
-/** Whether a block has only given way to a new number with its unit, such as a count or an age. */
-function isRecounted(block: string, earlier: readonly string[], now: readonly string[], added: readonly string[]) {
+/** Finds the block that has taken the place of another with only a new number and its unit, such as an age. */
+function findRecount(block: string, earlier: readonly string[], now: readonly string[], changed: readonly string[]) {
   const place = earlier.indexOf(block)
   const isInPlace = (index: number): boolean =>
     index === place || now[index - 1] === earlier[place - 1] || now[index + 1] === earlier[place + 1]
-  return now.some(
+  return now.find(
     (other, index) =>
-      isInPlace(index) && other.includes(valueMark) && added.includes(other) && differInLabel(block, other),
+      isInPlace(index) && other.includes(valueMark) && changed.includes(other) && differInLabel(block, other),
   )
 }
 
@@ -95,10 +100,11 @@ function compareText(healthy: readonly PageFacts[], page: PageFacts): PageDiffer
   const [earlier, now] = [healthy.map(templatesOf), templatesOf(page)]
   const known = new Set(healthy.flatMap(({ blocks }) => blocks))
   const changed = (page.blocks ?? []).filter((block) => !known.has(block)).map(withoutDigests)
-  const added = [...new Set(now).difference(new Set(earlier.flat()))]
   const stable = commonTo(earlier)
   const absent = [...new Set(stable).difference(new Set(now))]
-  const lost = absent.filter((block) => !isRecounted(block, earlier.at(-1)!, now, changed))
+  const recounts = absent.map((block) => findRecount(block, earlier.at(-1)!, now, changed))
+  const lost = absent.filter((_, index) => recounts[index] === undefined)
+  const added = [...new Set(now).difference(new Set([...earlier.flat(), ...recounts]))]
   const headings = commonTo(healthy.map(({ headings: texts = [] }) => texts.map(withoutDigests)))
   const hasLostHeadings = headings.length > 0 && headings.every((heading) => lost.includes(heading))
   const isOtherPage = hasLostHeadings || (page.isRedirected === true && !healthy[0]!.isRedirected)

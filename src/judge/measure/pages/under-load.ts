@@ -22,6 +22,8 @@ const absence = /not (be )?f(ou|i)nd|n't (be )?f(ou|i)nd|no such|(not|n't) exist
 
 const confirms = (text: string): boolean => confirmation.test(text) && !isError(text) && !negation.test(text)
 
+const isPartOf = (phrase: string, blocks: readonly string[]): boolean => blocks.some((block) => block.includes(phrase))
+
 /**
  * Whether the responses may be failures, which makes the drill unknown. Otherwise a write counts as acknowledged and a
  * read as answered, so that a missing key fails the drill.
@@ -40,18 +42,19 @@ function mayBeErrorPage(request: string, variant: ChangedVariant): boolean {
  */
 function deriveCondition(
   request: string,
-  bad: readonly ResponseVariant[],
+  bad: readonly ChangedVariant[],
   good: readonly ResponseVariant[],
 ): LearnedCondition | undefined {
   const shared = bad[0]!.lacked.filter(
     (phrase) =>
-      bad.every(({ lacked }) => lacked.includes(phrase)) && !good.some(({ lacked }) => lacked.includes(phrase)),
+      bad.every(({ lacked, gone }) => lacked.includes(phrase) && isPartOf(phrase, gone)) &&
+      !good.some(({ lacked }) => lacked.includes(phrase)),
   )
   const contains = shared.find(confirms) ?? shared[0]
   // The valid response for an absent key may lack the text too.
   if (contains !== undefined && request !== 'read') return { contains }
-  const lacks = bad.map(({ added }) =>
-    mostTelling(added.filter((text) => !good.some((other) => other.added.includes(text)))),
+  const lacks = bad.map(({ added, newBlocks }) =>
+    mostTelling(added.filter((text) => isPartOf(text, newBlocks) && !good.some((other) => other.added.includes(text)))),
   )
   return lacks.includes('') ? undefined : { lacks: [...new Set(lacks)] }
 }
