@@ -17,7 +17,7 @@ const comparedPage = z.object({
 })
 export type ComparedPage = z.infer<typeof comparedPage>
 
-/** A link that the crawl followed, and that is not compared after a move. */
+/** A page that stopped working before any fault, or a link that led to no page and then vanished. */
 const droppedPage = z.object({
   name: z.string(),
   /** The response during the crawl. If that was a page, the responses after the crawl follow. */

@@ -153,7 +153,7 @@ export async function collectPages(site: Site, tried: readonly string[], budget:
   const unlinked = tried.length === 0 ? linksIn(0).difference(linksIn(1)) : new Set()
   const kept: CollectedPage[] = []
   const dropped: DroppedPage[] = []
-  for (const page of [...pages, ...others]) {
+  for (const page of [...pages, ...others.filter(({ address }) => unlinked.has(address.path))]) {
     const { address, visits } = page
     const responses = visits.map((visit) => factsOf(address, visit, site.redact))
     const isKept =
