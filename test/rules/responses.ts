@@ -15,12 +15,12 @@ interface Change {
 /** By default, a write got an error page. */
 export function withChange(record: DrillRecord, change: Change): DrillRecord {
   const { request = 'write', hasCondition = false, body = 'Oops', isLast = false, lacked = ['Saved'] } = change
-  const healthy = [factsOf('<h1>Saved</h1><p>Top sellers</p>')]
+  const healthy = [factsOf('<h1>Saved</h1><p>Our range</p><p>Top sellers</p>')]
   const variants = [{ page: factsOf(body), isLast, isInitial: false, lacked, added: [] }]
   return withEvidence(record, { responseChanges: [{ request, step: 0, hasCondition, healthy, variants }] })
 }
 
-export const withoutPart = { body: '<h1>Saved</h1>', lacked: ['Top sellers'] }
+export const withoutPart = { body: '<h1>Saved</h1><p>Our range</p>', lacked: ['Top sellers'] }
 const stated = withChange(good, { hasCondition: true })
 const lasting = withChange(good, { ...withoutPart, request: 'home', isLast: true })
 const accept = { parts: [], errors: [], dependencies: [], tables: [], pages: ['^home$'] }

@@ -88,10 +88,10 @@ for (const order of [
   ['/usun', '/item'],
 ])
   test(`it reports an item that the crawl of ${order.join(' and ')} has deleted`, async () => {
-    const app = createApp({ '/': html(links(...order)), '/item': article })
+    const app = createApp({ '/': html(`<p>All items</p>${links(...order)}`), '/item': article })
     app.actions['/usun'] = () => {
       delete app.pages['/item']
-      app.pages['/'] = html('')
+      app.pages['/'] = html('<p>All items</p>')
     }
     assert.deepEqual(new Set(vanishedIn(await app.collect())), new Set(order))
   })
