@@ -201,11 +201,8 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
    */
   surveyWorkers?(world: RunningWorld<T> & Needs): Promise<readonly SurveyedWorker[]>
 
-  /**
-   * Samples the responses of the latest load before and after its first fault, and gives the workload the conditions
-   * that reject its error pages. No load may be running.
-   */
-  learnFromResponses?(world: RunningWorld<T> & Needs, faultNs: bigint, say: Note): Promise<readonly ResponseSamples[]>
+  /** Samples the responses of the latest load before and after its first fault. No load may be running. */
+  sampleResponses?(world: RunningWorld<T> & Needs, faultNs: bigint): Promise<readonly ResponseSamples[]>
 
   // Topologies. A stack has either `schema`, `draft` and `inherit`, or `load`.
 

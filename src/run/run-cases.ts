@@ -1,5 +1,5 @@
 // Runs the cases of a runbook one after another in one world. Each is recorded as a drill of its own, in `cases/NAME`.
-import { cp, rm } from 'node:fs/promises'
+import { cp } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { faultOfWorld } from '#chaos/library.ts'
 import { journalOfCases } from '#judge/journal/cases.ts'
@@ -11,7 +11,6 @@ import { saveCombinedResults } from '#report/stored/past-drill.ts'
 import { casesOf, locationsInCase, type RunbookCase, willRun } from '#plan/runbook/cases.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import type { Operation } from '#schema/load/operation.ts'
-import { findResponseChanges } from '#judge/measure/pages/under-load.ts'
 import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { messageOf } from '#util/errors.ts'
@@ -29,12 +28,6 @@ import { isFlawless, mayHaveDamagedData, readUptimeMs } from './reset/repair-app
 import { restartApps, staysBroken } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
 import { describeUnreachedStore } from './steps/baseline.ts'
-
-/**
- * The maximum number of attempts at one case. A case is repeated if it reveals an error page with status 200, and the
- * repetition may reveal another one.
- */
-const maxAttempts = 3
 
 export interface CasesOptions extends DrillOptions {
   /** Returns the world in its initial configuration, or a new one. Without it, a case only waits for a healthy system. */
@@ -144,12 +137,7 @@ class CaseRunner {
       await cp(folder, caseFolder((await this.#openWhole(0)).folder, journal.case!), { recursive: true })
   }
 
-  /**
-   * Runs one case. If it reveals that error pages counted as successes, the workload gets a condition that rejects
-   * them, and the case is repeated.
-   * @param attempt counts from 1
-   */
-  async run(runbookCase: RunbookCase, position: number, count: number, attempt = 1): Promise<CaseResult> {
+  async run(runbookCase: RunbookCase, position: number, count: number): Promise<CaseResult> {
     const { loaded, progress, signal } = this.#options
     const { name, runbook } = runbookCase
     if (signal.aborted && this.#previous !== undefined) this.#stopReason ??= 'the drill was interrupted'
@@ -157,7 +145,7 @@ class CaseRunner {
     progress.caseBegan?.(name, position, count)
     try {
       const restarts = await this.#restoreWorld()
-      const { journal, survivors, needsRestart, wasOverloaded, evidence, folder } = await runDrill({
+      const { journal, survivors, needsRestart, wasOverloaded } = await runDrill({
         ...this.#options,
         world: this.#world,
         loaded: {
@@ -169,24 +157,14 @@ class CaseRunner {
           restarts,
           followsCase: this.#previous !== undefined,
           earlierWrites: this.#earlierWrites,
-          createPlace: (bytes) =>
-            this.#createPlace(name, attempt === 1 ? `${position}` : `${position}-${attempt}`, bytes),
+          createPlace: (bytes) => this.#createPlace(name, position, bytes),
         },
       })
       this.#previous = journal
       this.#earlierWrites = survivors
       this.#needsRestart = needsRestart
       this.#stopReason = wasOverloaded && position === 1 ? 'the app could not carry the load' : findStopReason(journal)
-      const hasLearned = findResponseChanges(evidence.responseChanges, runbook.topology).some(
-        ({ isLearned }) => isLearned,
-      )
-      // Restart the apps, because one that still serves its error page was wrongly judged to have recovered.
-      this.#needsRestart ||= hasLearned
-      if (!hasLearned || attempt === maxAttempts || this.#stopReason !== null || signal.aborted)
-        return { name, status: journal.verdict, journal }
-      progress.announce?.(`repeating the case ${name}, because error pages counted as successes`)
-      await rm(folder, { recursive: true })
-      return await this.run(runbookCase, position, count, attempt + 1)
+      return { name, status: journal.verdict, journal }
     } catch (error) {
       if (this.#previous === undefined) {
         const isEmpty = this.#whole !== undefined && error instanceof DrillRefused && !this.#options.finished?.size
@@ -255,9 +233,9 @@ class CaseRunner {
     return this.#whole
   }
 
-  async #createPlace(name: string, suffix: string, neededBytes: number): Promise<DrillPlace> {
+  async #createPlace(name: string, position: number, neededBytes: number): Promise<DrillPlace> {
     const { folder, hadLeftoverState } = await this.#openWhole(neededBytes)
-    const drill = `${basename(folder)}.${suffix}`
+    const drill = `${basename(folder)}.${position}`
     return { folder: await openDrillFolder(caseFolder(folder, name)), drill, hadLeftoverState }
   }
 

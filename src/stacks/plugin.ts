@@ -74,9 +74,7 @@ export { isErrorLine } from '#judge/measure/services/error-lines.ts'
 export { disturbanceOf } from '#judge/measure/services/symptom.ts'
 export { withoutCrawl } from '#judge/measure/services/without-crawl.ts'
 export { poolLimitMs, promotionMsOf } from '#judge/measure/services/pools.ts'
-export { describeChange } from '#judge/rules/responses.ts'
 export { comparePage, isSpoiled } from '#judge/measure/pages/compare.ts'
-export { findResponseChanges } from '#judge/measure/pages/under-load.ts'
 export type { StackDescription } from '#plugins/stack.ts'
 
 // Rules.

@@ -28,8 +28,8 @@ async function compare({ healthy, failing, role = 'named', status = 200, isStore
   })
   const [change] = findResponseChanges([{ request: role, step: 0, hasCondition: false, ...samples }], {})
   if (change === undefined) return 'same'
-  const { kind, isLearned, text, condition } = change
-  return [isLearned ? 'learned' : kind, text, condition && formatCondition(condition)].filter(Boolean).join('; ')
+  const { kind, text, condition } = change
+  return [kind, text, condition && formatCondition(condition)].filter(Boolean).join('; ')
 }
 
 const page = (main: string, title = 'Shop'): string =>
@@ -48,10 +48,10 @@ const examples: Record<string, readonly [Example, expected: string]> = {
     },
     'same',
   ],
-  'an error page': [{ healthy: () => page(anvil), failing: oops }, 'learned; Internal Error; contains: "Shop"'],
+  'an error page': [{ healthy: () => page(anvil), failing: oops }, 'error-page; Internal Error; contains: "Shop"'],
   'an error page that stays': [
     { healthy: () => page(anvil), failing: oops, lasts: true },
-    'learned; Internal Error; contains: "Shop"',
+    'error-page; Internal Error; contains: "Shop"',
   ],
   'an error page that the app also showed while it started': [
     { healthy: () => page(anvil), failing: oops, initial: oops },
@@ -59,24 +59,24 @@ const examples: Record<string, readonly [Example, expected: string]> = {
   ],
   'an error within the layout': [
     { healthy: () => page(anvil), failing: page('<p>Something went wrong.</p>') },
-    'learned; Something went wrong.; contains: "Anvil"',
+    'error-page; Something went wrong.; contains: "Anvil"',
   ],
   'an error page in another language': [
     { healthy: () => page(anvil), failing: '<title>Storing</title>' },
-    'learned; Storing; contains: "Shop"',
+    'error-page; Storing; contains: "Shop"',
   ],
   'an error in Polish within the layout, which stays': [
     { healthy: () => page(anvil + related), failing: page(`${anvil}<p>Nie udało się.</p>`), lasts: true },
     'error-page; Nie udało się.; contains: "Customers also bought a hammer, a pair of tongs and a leather apron."',
   ],
-  'a blank page': [{ healthy: () => page(anvil), failing: '' }, 'learned; contains: "Shop"'],
+  'a blank page': [{ healthy: () => page(anvil), failing: '' }, 'error-page; contains: "Shop"'],
   'a title with a count and a day': [
     { healthy: () => page(anvil, '(3) Orders for Friday'), failing: oops },
-    'learned; Internal Error; contains: "Orders for"',
+    'error-page; Internal Error; contains: "Orders for"',
   ],
   'a secret in the title and in the error': [
     { healthy: () => page(anvil, 'Shop letmein'), failing: '<p>Login failed with letmein</p>' },
-    'learned; Login failed with …; contains: "Shop"',
+    'error-page; Login failed with …; contains: "Shop"',
   ],
   'a page that says what it lacks': [
     { healthy: () => page(anvil + related), failing: page(`${anvil}<p>Suggestions are unavailable.</p>`) },
@@ -106,7 +106,7 @@ const examples: Record<string, readonly [Example, expected: string]> = {
     { healthy: () => list('show("No messages.","notice")'), failing: list('show("Connection failed.","error")') },
     'degraded; Connection failed.; contains: "No messages."',
   ],
-  'an empty list': [{ healthy: () => notes('A note '), failing: '[]' }, 'learned; contains: "\\"id\\""'],
+  'an empty list': [{ healthy: () => notes('A note '), failing: '[]' }, 'error-page; contains: "\\"id\\""'],
   'an empty list that a new world has too': [
     { healthy: () => notes('A note '), failing: '[]', initial: '[]' },
     'error-page; contains: "\\"id\\""',

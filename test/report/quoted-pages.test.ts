@@ -20,7 +20,7 @@ const changesOf = (request: string): readonly ResponseSamples[] =>
     step: 0,
     hasCondition: true,
     healthy: before,
-    variants: [{ page, isLast: false, isInitial: false, lacked: ['PLANT'], added: ['PLANT'] }],
+    variants: [{ page, isLast: false, lacked: ['PLANT'], added: ['PLANT'] }],
   }))
 const pages: readonly ComparedPage[] = [
   { name: '/PLANT/a', before, after: other },

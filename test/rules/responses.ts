@@ -16,7 +16,7 @@ interface Change {
 export function withChange(record: DrillRecord, change: Change): DrillRecord {
   const { request = 'write', hasCondition = false, body = 'Oops', isLast = false, lacked = ['Saved'] } = change
   const healthy = [factsOf('<h1>Saved</h1><p>Our range</p><p>Top sellers</p>')]
-  const variants = [{ page: factsOf(body), isLast, isInitial: false, lacked, added: [] }]
+  const variants = [{ page: factsOf(body), isLast, lacked, added: [] }]
   return withEvidence(record, { responseChanges: [{ request, step: 0, hasCondition, healthy, variants }] })
 }
 

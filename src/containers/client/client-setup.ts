@@ -163,11 +163,7 @@ export async function configuredClient(
         if (reply.isChanged) responses?.clear()
         return reply
       })
-      if (responses !== undefined)
-        addResponseRoutes(control, responses, {
-          current: () => ({ settings: settings.driver, driver }),
-          replace: (edited) => replaceWorkload({ ...settings, driver: edited }),
-        })
+      if (responses !== undefined) addResponseRoutes(control, responses, () => ({ settings: settings.driver, driver }))
       control.post('/visit', async ({ body }) =>
         (await import('./visit.ts')).visit(expectShape(visitRequest, body), observer),
       )

@@ -21,7 +21,7 @@ export function hasMiscountedKeys(drill: Drill): boolean {
 }
 
 /** Completes a sentence whose subject is the request, such as `answered ‹Internal Error› with status 200`. */
-export function describeChange({ status, text, missing }: ResponseChange): string {
+function describeChange({ status, text, missing }: ResponseChange): string {
   if (text !== '') return `answered ${quoteOutput(text)} with status ${status}`
   return `answered with status ${status}, but without ${missing === '' ? 'its usual content' : quoteOutput(missing)}`
 }
@@ -41,12 +41,11 @@ export function explainAcceptedChange(change: ResponseChange): Record<'text' | '
   return { text, fix: `To count it as a failure, give the request ${addition}.` }
 }
 
-function remedyFor({ request, condition, isLearned }: ResponseChange): string {
+function remedyFor({ request, condition }: ResponseChange): string {
   const addition =
     condition === undefined
       ? 'a "contains" text that only a healthy response has'
       : quoteOutput(formatCondition(condition))
-  if (isLearned) return `run the drill again with ${addition}`
   return `if that is an error, give the request ${addition}, and otherwise list ^${request}$ under \`accept.pages\``
 }
 

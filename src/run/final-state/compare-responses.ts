@@ -1,4 +1,4 @@
-// Lets the stack compare the app's responses from before and after the fault, for example to detect error pages. This
+// Lets the stack sample the app's responses from before and after the fault, in which the judge finds error pages. This
 // happens after the final reads, when every write has taken effect.
 import type { Progress } from '#plugins/progress.ts'
 import { stackOf } from '#plugins/registry.ts'
@@ -14,12 +14,11 @@ export async function compareResponses(
 ): Promise<Pick<Evidence, 'responseChanges'>> {
   const fault = faults.find(({ background }) => !background)
   if (fault === undefined || signal.aborted || !hasContainers(world)) return {}
-  const say = (text: string): void => progress.announce?.(text)
   try {
-    const responseChanges = await stackOf(world.topology).learnFromResponses?.(world, BigInt(fault.firstNs), say)
+    const responseChanges = await stackOf(world.topology).sampleResponses?.(world, BigInt(fault.firstNs))
     return responseChanges === undefined ? {} : { responseChanges }
   } catch (error) {
-    say(`could not compare the app's responses: ${world.redact(messageOf(error))}`)
+    progress.announce?.(`could not compare the app's responses: ${world.redact(messageOf(error))}`)
     return {}
   }
 }

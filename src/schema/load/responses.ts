@@ -2,7 +2,6 @@
 import { z } from 'zod'
 import { nanoseconds } from '../nanoseconds.ts'
 import { pageFacts } from './page.ts'
-import { type DriverSettings, requestsOf } from './driver.ts'
 
 const condition = z.union([z.object({ contains: z.string() }), z.object({ lacks: z.array(z.string()) })])
 export type LearnedCondition = z.infer<typeof condition>
@@ -14,8 +13,6 @@ const responseVariant = z.object({
   page: pageFacts,
   /** Whether the last response of the load is among them. */
   isLast: z.boolean(),
-  /** Whether the client's very first response had this text. The app may have had less data then, or no database. */
-  isInitial: z.boolean(),
   /** Whether the store has the keys of all these writes or reads. Absent if that is not known. */
   isStored: z.boolean().optional(),
   /** Phrases that the body of each healthy response contains literally, and none of these bodies. */
@@ -58,31 +55,15 @@ export const responseChange = z.object({
    * condition.
    */
   condition: condition.optional(),
-  /** Whether firedrill adds the condition to the workload without asking. */
-  isLearned: z.boolean(),
 })
 export type ResponseChange = z.infer<typeof responseChange>
 
 /** POST /responses/sample returns the responses of the latest load before and after this time. */
 export const sampleRequest = z.object({ faultNs: nanoseconds })
 export const sampleReply = z.object({ samples: z.array(responseSamples) })
-/** POST /responses/adopt adds the conditions to the client's workload. */
-export const adoptRequest = z.object({ changes: z.array(responseChange) })
 
 /** Formats a condition as it is written in a topology file. */
 export function formatCondition(learned: LearnedCondition): string {
   if ('contains' in learned) return `contains: ${JSON.stringify(learned.contains)}`
   return `lacks: [${learned.lacks.map((text) => JSON.stringify(text)).join(', ')}]`
-}
-
-/** Returns a copy of the settings with the conditions of these changes. */
-export function withConditions(driver: DriverSettings, changes: readonly ResponseChange[]): DriverSettings {
-  const copy = structuredClone(driver)
-  for (const { request, step, condition: learned } of changes) {
-    const template = requestsOf(copy)[request]?.[step]
-    if (learned === undefined || template === undefined) continue
-    if ('contains' in learned) template.contains ??= learned.contains
-    else template.lacks = [...(template.lacks ?? []), ...learned.lacks]
-  }
-  return copy
 }

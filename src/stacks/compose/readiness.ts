@@ -22,7 +22,6 @@ import { type Definition, reloadDefinition } from './definition.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, type HealthProblem } from './health.ts'
 import { findInstances } from './placement.ts'
 import { readListeningPorts } from './ports.ts'
-import { withUnsavedConditions } from './search/error-pages.ts'
 import { requireAcceptedPaths } from './state/inventory.ts'
 import { addRequests, waitForApps } from './search/find-requests.ts'
 import { RegionOperator } from './second-region/operator.ts'
@@ -294,7 +293,7 @@ export function workloadOf(definition: Definition, area: Area, { values, secrets
   const { driver, replicas } = valueForSite(definition.clients, area)
   const takesValues = driver.kind === 'http' || driver.kind === 'check'
   return {
-    driver: takesValues ? withUnsavedConditions({ ...driver, values }, definition.topology.file) : driver,
+    driver: takesValues ? { ...driver, values } : driver,
     replicas,
     secrets: [...definition.secrets, ...secrets],
   }

@@ -16,7 +16,7 @@ import { type ComposeWorld, findContainer, findHealthProblems, readMembers } fro
 import { checkHosts, refuseSharing } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './readiness.ts'
-import { learnFromResponses } from './search/error-pages.ts'
+import { sampleResponses } from './state/sample-responses.ts'
 import { analyzeRegions, copyRpo } from './second-region/analysis.ts'
 import { standbyIdle } from './second-region/idle.ts'
 import { RegionOperator } from './second-region/operator.ts'
@@ -138,7 +138,7 @@ export const composeStack: Stack<ComposeTopology> = {
   servingRegions: readServingRegions,
   stoppedServices: async (world) => world.topology.secondRegion && (await readRegionState(world)).stopped,
   surveyWorkers,
-  learnFromResponses,
+  sampleResponses,
   problems: findProblems,
   roles: async (world) => ({ members: await readMembers(world) }),
 }

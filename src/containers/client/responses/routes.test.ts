@@ -10,11 +10,15 @@ import { createLog } from '#util/log.ts'
 import { configuredClient } from '../client-setup.ts'
 import { namedRequest } from '../drivers/driver.ts'
 
-test('a client reports a changed response, adopts a condition, and then quotes the error page', async (context) => {
+test('a client reports a changed response, and quotes an error page that a condition rejects', async (context) => {
   let body = '<title>Shop</title><h1>Anvil</h1>'
   const server = createServer((_request, response) => response.end(body))
   const plain = { method: 'GET' as const, url: `http://127.0.0.1:${await listen(context, server)}/`, headers: {} }
-  const requests = { plain: [plain], stated: [{ ...plain, contains: 'Shop' }] }
+  const requests = {
+    plain: [plain],
+    stated: [{ ...plain, contains: 'Shop' }],
+    strict: [{ ...plain, contains: 'Anvil' }],
+  }
   const settings = { driver: { kind: 'check' as const, requests }, members: [], replicas: [], secrets: ['hunter2'] }
   const client = await configuredClient(settings, na, 1, createLog('client', 'silent'))
   const control = fastify()
@@ -38,7 +42,5 @@ test('a client reports a changed response, adopts a condition, and then quotes t
   ])
 
   const text = 'Could not connect with ***'
-  const change = { request: 'plain', step: 0, status: 200, kind: 'error-page', text, missing: '', isLearned: true }
-  await post('/responses/adopt', { changes: [{ ...change, condition: { contains: 'Anvil' } }] })
-  assert.partialDeepStrictEqual(await send(), [{ outcome: 'failed', status: 200, errorText: text }, { outcome: 'ok' }])
+  assert.partialDeepStrictEqual((await send()).at(-1), { outcome: 'failed', status: 200, errorText: text })
 })

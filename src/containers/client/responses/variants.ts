@@ -73,13 +73,12 @@ export async function describeSamples<Own extends Sample>({
   const variants = await Array.fromAsync(kept, async (group): Promise<ResponseVariant> => {
     const { page } = group[0]!
     const samples = group.map(({ sample }) => sample)
-    const isInitial = textOf(page) === initialText
-    // A condition must also hold in a new world, which has less data.
-    const good = isInitial ? healthy : [initial, ...healthy]
+    // A condition must also hold in a new world, which has less data. The first response may itself have been
+    // an error page, if the app answered before its database had started.
+    const good = textOf(page) === initialText ? healthy : [initial, ...healthy]
     return {
       page,
       isLast: isLast(group),
-      isInitial,
       isStored: await areStored?.(samples),
       lacked: findSeparating(usual, good, samples),
       added: findSeparating(page, samples, good),

@@ -26,7 +26,7 @@ export interface PageDifference {
 const busyStatuses = new Set([429, 504])
 const maxQuoteLength = 80
 
-export const lengthOf = (texts: readonly string[]): number => texts.join('').length
+const lengthOf = (texts: readonly string[]): number => texts.join('').length
 export const templatesOf = ({ blocks = [] }: PageFacts): readonly string[] => blocks.map(withoutDigests)
 const countKeys = (blocks: readonly string[]): number => blocks.filter((block) => block.includes(keyMark)).length
 

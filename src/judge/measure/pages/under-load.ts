@@ -3,9 +3,8 @@ import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { LearnedCondition, ResponseChange, ResponseSamples, ResponseVariant } from '#schema/load/responses.ts'
 import type { AcceptSettings } from '#schema/topology/accept.ts'
 import { isError, mostTelling } from '#util/page-text.ts'
-import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
-import { comparePage, lengthOf, quotationOf, templatesOf } from './compare.ts'
+import { comparePage, quotationOf, templatesOf } from './compare.ts'
 
 interface ChangedVariant extends ResponseVariant {
   readonly gone: readonly string[]
@@ -80,13 +79,8 @@ function findChange(samples: ResponseSamples, accepted: readonly string[]): Resp
   const kind = errorPages.length > 0 ? ofErrorPage : 'degraded'
   // Rejecting the response to a write that counts as acknowledged would hide its loss.
   const condition = request === 'write' && kind === 'degraded' ? undefined : deriveCondition(request, bad, good)
-  // Only the user can say that another label, or the answer of a new world, is an error. A condition on a write or a
-  // read is theirs to add too, because it could hide a lost write.
-  const isObvious = ({ hasLostContent, isInitial, gone }: ChangedVariant): boolean =>
-    hasLostContent && !isInitial && (healthy[0]!.headings!.length > 0 || lengthOf(gone) > policy.maxLabelLength)
-  const isLearned = kind === 'error-page' && isNamedRequest(request) && condition !== undefined && bad.every(isObvious)
   const texts = { text: quotationOf(example.newBlocks), missing: quotationOf(example.gone) }
-  return [{ request, step, status: example.page.status!, kind, ...texts, condition, isLearned }]
+  return [{ request, step, status: example.page.status!, kind, ...texts, condition }]
 }
 
 /** Returns the worst change of each request. */

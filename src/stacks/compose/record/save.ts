@@ -190,6 +190,6 @@ export async function saveWorkload(
   await saveVariables(dirname(settings.compose[0]!), draft.variables, (text) => notes.push(text))
   const workload = mapStrings(draft.workload, (text) => (uploads.has(text) ? `./${basename(text)}` : text))
   const yaml = formatWorkload(workload, reached)
-  await addToTopology(file, { parent: [], yaml: `\n${recordedComment}\n${yaml}` }, withoutWorkload)
+  await addToTopology(file, `\n${recordedComment}\n${yaml}`, withoutWorkload)
   return { yaml, notes }
 }

@@ -13,13 +13,6 @@ export const checkComment = `# This measures availability only. To find lost wri
 export const toFlow = (value: unknown): string =>
   stringify(value, { collectionStyle: 'flow', singleQuote: true, lineWidth: 0 }).trim()
 
-export interface Addition {
-  /** The path of the mapping. */
-  readonly parent: readonly (string | number)[]
-  /** One key with its value and comments, without indentation. It replaces the value of an existing key. */
-  readonly yaml: string
-}
-
 function insert(text: string, mapping: ParsedNode, yaml: string): string {
   const [start] = mapping.range
   if (!isMap(mapping)) return text
@@ -37,11 +30,14 @@ function insert(text: string, mapping: ParsedNode, yaml: string): string {
   return text.slice(0, lineEnd) + lines.join('') + text.slice(lineEnd)
 }
 
-/** @throws Error if the result would not have exactly the intended meaning */
-export function withAddition(text: string, { parent, yaml }: Addition): string {
+/**
+ * @param yaml one top-level key with its value and comments. It replaces the value of an existing key.
+ * @throws Error if the result would not have exactly the intended meaning
+ */
+export function withAddition(text: string, yaml: string): string {
   const document = parseDocument(text)
-  const edited = insert(text, document.getIn(parent) as ParsedNode, yaml)
-  for (const [key, value] of Object.entries(parse(yaml) as object)) document.setIn([...parent, key], value)
+  const edited = insert(text, document.contents as ParsedNode, yaml)
+  for (const [key, value] of Object.entries(parse(yaml) as object)) document.set(key, value)
   if (isDeepStrictEqual(parse(edited), document.toJS())) return edited
   throw new Error('its layout is not supported')
 }
@@ -62,18 +58,12 @@ async function editAtomically(path: string, edit: (text: string) => string): Pro
  * @param prepare changes the file's text first
  * @throws EditNeeded with the text to add, if the file cannot be changed
  */
-export async function addToTopology(
-  file: SourceFile,
-  addition: Addition,
-  prepare = (text: string) => text,
-): Promise<void> {
+export async function addToTopology(file: SourceFile, yaml: string, prepare = (text: string) => text): Promise<void> {
   try {
     if (file.overrides.some(({ path }) => path[0] === 'workload')) throw new Error('--set changes its workload')
-    await editAtomically(await realpath(file.path), (text) => withAddition(prepare(text), addition))
+    await editAtomically(await realpath(file.path), (text) => withAddition(prepare(text), yaml))
   } catch (error) {
     const [reason] = messageOf(error).split('\n')
-    throw new EditNeeded(
-      `cannot edit ${displayPath(file.path)} (${reason}). Add this${addition.parent.length > 0 ? ` to ${addition.parent.join('.')}` : ''} yourself:\n${addition.yaml.trim()}`,
-    )
+    throw new EditNeeded(`cannot edit ${displayPath(file.path)} (${reason}). Add this yourself:\n${yaml.trim()}`)
   }
 }

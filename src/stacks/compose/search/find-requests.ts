@@ -271,7 +271,7 @@ export async function addRequests(world: ComposeWorld, definition: Definition, o
   const lines = ['', foundComment, checkComment, 'workload:']
   if (findings.some(({ page }) => page.url.startsWith('https:'))) lines.push('  insecure: true')
   lines.push('  requests:', ...requests.map((request) => `    ${request}`))
-  await addToTopology(definition.file, { parent: [], yaml: lines.join('\n') })
+  await addToTopology(definition.file, lines.join('\n'))
   options.say?.([`found a workload, and added it to ${displayPath(definition.file.path)}:`, ...requests].join('\n'))
   if (search.unreached.length > 0)
     options.say?.(`found no GET request that always reaches ${search.unreached.join(' or ')}; add a request that does`)

@@ -74,15 +74,12 @@ test('found requests get distinct names that are not reserved', () => {
 
 test('an addition keeps the text of the topology', () => {
   for (const [before, added, after] of [
-    ['workload:\n    write:\n      put: [x] # why', '\n    verify: { query: a }', '\n\n# next\ndrills:   {}\n'],
-    ['workload:\r\n  write: |\r\n    x', '\r\n  verify: { query: a }', '\r\n'],
-    ['workload:\n  write: x', '\n  verify: { query: a }', ''],
-    ['workload: { write: x', ', verify: { query: a }', ' }'],
+    ['setup:\n    - in: [x] # why', '\nworkload: a', '\n\n# next\ndrills:   {}\n'],
+    ['setup: |\r\n  x', '\r\nworkload: a', '\r\n'],
+    ['compose: x', '\nworkload: a', ''],
+    ['{ compose: x', ', workload: a', ' }'],
   ] as const)
-    assert.equal(
-      withAddition(before + after, { parent: ['workload'], yaml: 'verify: { query: a }' }),
-      before + added + after,
-    )
+    assert.equal(withAddition(before + after, 'workload: a'), before + added + after)
 })
 
 test('an installer and missing tables are recognized, but not a page or a log that mentions them', () => {
