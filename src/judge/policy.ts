@@ -116,14 +116,10 @@ export const policy = {
   replicaSkewMs: 250,
   /** Logs are timed by a wall clock, so a line this shortly before a fault may be due to it. */
   logClockErrorMs: 100,
-  /** A ready primary may reject statements for this long, while the clients retry the writes that were in doubt. */
-  minRejectionMs: 2000,
   /** Fewer failed requests than this can coincide with the errors in a log by chance. */
   minRejectedRequests: 5,
   /** A request fails within this time of the logged error that causes it. */
   rejectionLagMs: 500,
-  /** An error is not new if its rate in the healthy period was above this fraction of its later rate. */
-  knownErrorRatio: 0.1,
   /** With 50 % jitter, one interval of a retry loop can be this many times as long as another. */
   jitterFactor: 3,
   /** Exponential backoff makes each gap this many times the one before. */

@@ -177,9 +177,19 @@ export const entries: readonly Entry[] = [
   }),
   defectInRun('job-totals', 'totals', {
     verdict: 'unknown',
-    caughtBy: /^service-recovery .*may be a total/,
+    caughtBy: /^service-recovery .*nothing marks it as an error/,
     cause: /since the start: errors=/,
     why: 'The app is healthy, but a broken one that counts the errors of each second would log the same lines.',
+  }),
+  defectInRun('job-in-polish-broken', 'polish', {
+    verdict: 'unknown',
+    caughtBy: /^service-recovery app kept logging a new line.*accept\.errors/,
+    cause: /zadanie \w+ porzucone/,
+    why: 'The job gives up forever, but only someone who reads Polish can tell that from a harmless new line.',
+  }),
+  defectInRun('job-in-polish-fixed', 'polish-ok', {
+    verdict: 'pass',
+    why: 'The job gives up three times, and then works again.',
   }),
   defectInRun('job-transient', 'transient', {
     verdict: 'pass',

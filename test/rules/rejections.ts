@@ -3,23 +3,23 @@ import type { DrillRecord } from '#judge/measure/record.ts'
 import type { ObservedService } from '#schema/record/service-recovery.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
 import { doesNotApply, type Examples, fails, passes } from './examples.ts'
-import { at, drill, failover, good, type Period, restore, withEvidence, withTopology } from './records.ts'
+import { at, drill, failover, good, type Period, restore, withEvidence, withFault, withTopology } from './records.ts'
 
 const duplicate = 'ERROR:  duplicate key value violates unique constraint "notes_pkey"'
 const rejected = 'the database was ready, but rejected the statements of'
 const sound = (title: string, record: DrillRecord) => passes(title, record, 'no new error')
 
-/** The errors of a service that logs a line for each operation of the periods, or for every nth. */
+/** The log of a service that logs a line for each operation of the periods, or for every nth. */
 function logging(text: string, ...periods: (readonly [fromS: number, toS: number, everyNth?: number])[]) {
   const timesMs = periods.flatMap(([fromS, toS, everyNth = 1]) =>
     Array.from({ length: ((toS - fromS) * 10) / everyNth }, (_, index) => fromS * 1000 + index * everyNth * 100 + 20),
   )
-  return { errors: [{ text, bursts: timesMs.map((atMs): [number, number] => [atMs, 1]) }] }
+  return { log: [{ text, bursts: timesMs.map((atMs): [number, number] => [atMs, 1]) }] }
 }
 
 function observed(record: DrillRecord, product: string, facts: Record<string, Partial<ObservedService>>): DrillRecord {
   const servers = ['db1', 'db2', 'db3'].map((name) => ({ name, product }))
-  const services = [...servers, { name: 'web' }].map((own) => ({ ...own, sinceMs: 0, errors: [], ...facts[own.name] }))
+  const services = [...servers, { name: 'web' }].map((own) => ({ ...own, sinceMs: 0, log: [], ...facts[own.name] }))
   return withEvidence(record, { services: { services, observed: { fromMs: 0, toMs: 50_000 } } })
 }
 
@@ -31,10 +31,10 @@ function answering(status: number, record: DrillRecord): DrillRecord {
 }
 
 const afterRestore: readonly Period[] = [['rejected', 20, 28]]
-const restored = (errors: Partial<ObservedService>, periods = afterRestore) =>
-  observed(restore(periods), 'postgres', { db1: errors })
-const restoredMysql = (status: number, errors: Partial<ObservedService>) =>
-  observed(answering(status, restore(afterRestore)), 'mysql', { web: errors })
+const restored = (facts: Partial<ObservedService>, periods = afterRestore) =>
+  observed(restore(periods), 'postgres', { db1: facts })
+const restoredMysql = (status: number, facts: Partial<ObservedService>) =>
+  observed(answering(status, restore(afterRestore)), 'mysql', { web: facts })
 const failedOver = (facts: Record<string, Partial<ObservedService>>) =>
   observed(drill([failover, ['rejected', 12, 20]]), 'postgres', facts)
 
@@ -65,6 +65,12 @@ export const rejectionExamples: Examples = {
       rejected,
     ),
     fails('the app logs what MySQL rejects', restoredMysql(500, logging(mysqlDuplicate, [20, 28])), rejected),
+    fails('it does so in Polish', restoredMysql(500, logging('Powtórzony wpis 7', [20, 28])), rejected),
+    fails(
+      'the words suggest a lost connection',
+      restored(logging('ERROR:  no connection to shard 7', [20, 28])),
+      rejected,
+    ),
     sound(
       'a table is missing until the restore ends',
       restored(logging('ERROR:  relation "notes" does not exist', [13, 20])),
@@ -75,15 +81,14 @@ export const rejectionExamples: Examples = {
     sound('the error is as frequent without a fault', restored(logging(duplicate, [0, 10], [20, 28]))),
     sound('the server is starting', restored(logging('FATAL:  the database system is starting up', [20, 28]))),
     sound(
-      'a session is read-only',
-      restored(logging('ERROR:  cannot execute INSERT in a read-only transaction', [20, 28])),
+      'the sessions of an emulated demotion are read-only',
+      withFault(failedOver({ db2: logging(duplicate, [12, 20]) }), { target: 'db2.eu-west-1', mode: 'read-only' }),
     ),
     sound('a standby logs the error', withStandby(failedOver({ db3: logging(duplicate, [12, 20]) }))),
     sound(
       'the user accepts the error',
       withTopology(restored(logging(duplicate, [20, 28])), { accept: { ...nothingAccepted, errors: ['notes_pkey'] } }),
     ),
-    sound('the app logs dead connections', restoredMysql(500, logging('Error: server has gone away', [20, 28]))),
     sound('the app logs one line for any failure', restoredMysql(500, logging('ERROR request failed', [10, 28]))),
     sound('the app is still starting', restoredMysql(503, logging('ERROR migrations are pending', [20, 28]))),
     doesNotApply('no logs were observed', good, 'no log'),

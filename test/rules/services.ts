@@ -1,7 +1,7 @@
 // Examples of the rules about each service. The fault lasts from 10 s to 30 s, and the recovery limit ends at 40 s.
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
-import type { ObservedService } from '#schema/record/service-recovery.ts'
+import type { LogTemplate, ObservedService } from '#schema/record/service-recovery.ts'
 import { loadClients } from '#schema/record/traffic.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes, warns } from './examples.ts'
 import { drill, good, withEvidence, withFault, withObjectives, withTopology } from './records.ts'
@@ -25,9 +25,11 @@ export const every = (periodS: number, fromS: number, toS = 50): number[] =>
   Array.from({ length: Math.floor((toS - fromS) / periodS) + 1 }, (_, index) => fromS + index * periodS)
 
 const text = 'ERROR InterfaceError: connection already closed'
-export const logs = (...seconds: number[]): Partial<ObservedService> => ({
-  errors: [{ text, bursts: seconds.map((second) => [second * 1000, 1]) }],
+const line = (text: string, seconds: readonly number[]): LogTemplate => ({
+  text,
+  bursts: seconds.map((second) => [second * 1000, 1]),
 })
+export const logs = (...seconds: number[]): Partial<ObservedService> => ({ log: [line(text, seconds)] })
 
 /**
  * A web service and a worker that use `db`, and any other service that the arguments name.
@@ -53,7 +55,7 @@ export function application(
     services: {
       services: names
         .filter((name) => name !== loadClients)
-        .map((name) => ({ name, isMember: name.startsWith('db'), sinceMs: -20_000, errors: [], ...facts[name] })),
+        .map((name) => ({ name, isMember: name.startsWith('db'), sinceMs: -20_000, log: [], ...facts[name] })),
       observed: { fromMs: 4000, toMs: endS * 1000 },
     },
   })
@@ -84,8 +86,13 @@ function subscribed(
 
 const quietWorld = application({}, {}, { endS: 304 })
 const workerLogs = (...seconds: number[]) => application({}, { worker: logs(...seconds) })
-const workerLogsLine = (line: string) =>
-  application({}, { worker: { errors: logs(...every(1, 12)).errors!.map((error) => ({ ...error, text: line })) } })
+const workerLogsLines = (...log: LogTemplate[]) => withFreshWorld(application({}, { worker: { log } }), quietWorld)
+const afterFault = every(1, 12)
+const accepting = (source: string, record: DrillRecord) =>
+  withTopology(record, { accept: { ...nothingAccepted, errors: [source] } })
+/** A line in each of the seconds, with a word that no other line has. */
+const withRandomWords = (ending: string, seconds: readonly number[]) =>
+  seconds.map((second) => line(`zadanie ${'x'.repeat(second)} ${ending}`, [second]))
 const failing = (title: string, record: DrillRecord, reason: string) =>
   fails(title, record, reason, 'outside-fault', 'cpu')
 const sound = (title: string, record: DrillRecord) => passes(title, record, 'none of')
@@ -99,11 +106,11 @@ const complaining = workerLogs(...every(0.25, 10))
 const slowLoop = workerLogs(...every(8, 14))
 const pollsSlowly = application({ 'worker>db': atSeconds(-3, 2, 7) })
 const cached = application({ 'web>rates': atSeconds(-9, -2, 3, 5) }, {}, { endS: 60 })
-const afterLoss = (text: string) =>
-  application(
-    { 'web>rates': stops },
-    { rates: { isLost: true }, web: { errors: [{ ...logs(...every(1, 10)).errors![0]!, text }] } },
-  )
+/** By default, web keeps calling the lost service. */
+const afterLoss = (text: string, calls = steady) =>
+  application({ 'web>rates': calls }, { rates: { isLost: true }, web: { log: [line(text, every(1, 10))] } })
+const memberAfterLoss = (text: string) =>
+  application({ 'db>db2': steady }, { db2: { isLost: true }, db: { log: [line(text, afterFault)] } })
 const stuck = application({ 'worker>db': stops })
 const sporadic = [13, 21, 24, 33, 41, 43, 49]
 const never: Rate = () => 0
@@ -193,15 +200,55 @@ export const serviceExamples: Examples = {
       application({}, { worker: logs(28, 31, 40, 67) }, { endS: 130 }),
       'recurred too rarely',
     ),
+    ...['job 7 gave up', 'WARN job 7 dropped, pool exhausted', 'INFO zadanie porzucone', '  Mail ... KO'].map((text) =>
+      isUnknown(`the new line "${text}" continues`, workerLogsLines(line(text, afterFault)), 'under accept.errors'),
+    ),
     isUnknown(
-      'a status line repeats a count of errors',
-      withFreshWorld(workerLogsLine('jobs since start: ok=41 errors=6'), quietWorld),
-      'may be a total',
+      'a new line has a random word',
+      workerLogsLines(...withRandomWords('wykonane', every(1, 1, 9)), ...withRandomWords('porzucone', afterFault)),
+      'kept logging a new line',
+    ),
+    sound('a normal line has a random word', workerLogsLines(...withRandomWords('wykonane', every(1, 1)))),
+    isUnknown(
+      'a count of errors is no longer zero, but may be a total',
+      workerLogsLines(line('ok=41 errors=0', every(1, 0, 9)), line('ok=41 errors=6', afterFault)),
+      'nothing marks it as an error',
     ),
     failing(
       'a line with a count also reports an error',
-      withFreshWorld(workerLogsLine('cannot connect, errors=6'), quietWorld),
+      workerLogsLines(line('cannot connect, errors=6', afterFault)),
       'worker kept logging',
+    ),
+    failing(
+      'only the level of a message changes',
+      workerLogsLines(line('{"level":30,"msg":"job"}', every(1, 0, 9)), line('{"level":50,"msg":"job"}', afterFault)),
+      'worker kept logging',
+    ),
+    sound('a restart prints a banner', workerLogsLines(line('Booting worker', [-19, 31, 32]), line('Ready', [33]))),
+    sound(
+      "a twin takes over, and logs its original's lines",
+      application(
+        { 'worker-b>db': begins },
+        {
+          worker: { log: [line('job done', every(1, 0, 9))] },
+          'worker-b': { copyOf: 'worker', log: [line('job done', every(1, 30))] },
+        },
+      ),
+    ),
+    sound('a store logs a new notice', application({}, { db: { log: [line('LOG:  checkpoint', afterFault)] } })),
+    sound(
+      'an accepted error has a stack trace',
+      accepting('closed', workerLogsLines(line('  at query', afterFault), line(text, afterFault))),
+    ),
+    isUnknown(
+      'an accepted error does not hide another line',
+      accepting('closed', workerLogsLines(line('gave up', every(2, 12)), line(text, afterFault))),
+      'kept logging a new line',
+    ),
+    isUnknown(
+      'templates from after the fault were discarded',
+      application({}, { worker: { discardedUntilMs: 35_000 } }),
+      'too many kinds of line',
     ),
     isUnknown('no healthy period is long enough for a slow loop', slowLoop, 'begin the method with a hold of 80s'),
     isUnknown(
@@ -231,10 +278,7 @@ export const serviceExamples: Examples = {
       "a standby's error moves to another member",
       application({ 'db2>db': steady }, { db2: logs(...every(1, 0, 9)), db: logs(...every(1, 30)) }),
     ),
-    sound(
-      'the error is exempt',
-      withTopology(complaining, { accept: { ...nothingAccepted, errors: ['already closed'] } }),
-    ),
+    sound('the error is exempt', accepting('already closed', complaining)),
     isUnknown(
       'a frequent error begins just before the end',
       workerLogs(...every(0.2, 42)),
@@ -293,15 +337,15 @@ export const serviceExamples: Examples = {
       withFreshWorld(cached, application({ 'web>rates': atSeconds(5, 6) }, {}, { endS: 130 })),
     ),
     sound('a survivor names a lost service', afterLoss('ERROR no answer from rates')),
-    sound('a survivor cannot reach an address', afterLoss('ERROR dial tcp 10.0.0.7:80: no route to host')),
-    failing('a survivor cannot reach another', afterLoss('ERROR connect ECONNREFUSED db:5432'), 'web kept logging'),
-    failing('a survivor keeps a broken connection', afterLoss(text), 'web kept logging'),
-    failing(
-      'a survivor has lost its slot',
-      afterLoss('ERROR: replication slot "feed" does not exist'),
-      'web kept logging',
+    failing('it no longer calls the service that it names', afterLoss('ERROR no rates', stops), 'web kept logging'),
+    isUnknown('a survivor does not name it', afterLoss('ERROR dial tcp 10.0.0.7:80'), 'may only be missing rates'),
+    sound('a member warns about a lost one', memberAfterLoss('WARN dial tcp 10.0.0.7:80 failed')),
+    isUnknown(
+      'a member that misses another logs an error',
+      memberAfterLoss('FATAL: bad timeline'),
+      'may only be missing',
     ),
-    isUnknown('a log is unreadable', application({}, { worker: { errors: null } }), 'the log of worker'),
+    isUnknown('a log is unreadable', application({}, { worker: { log: null } }), 'the log of worker'),
     isUnknown(
       'a pod counts nothing',
       withEvidence(healthy, { traffic: [{ caller: 'worker', endsMs: [], flows: [] }] }),

@@ -62,7 +62,7 @@ function failedServicesOf(record: DrillRecord, { rto }: Journal): readonly Affec
 /** A service whose pool has leaked makes no attempt to connect either, but it reports no broken connection. */
 function hasGivenUp(record: DrillRecord, fault: FaultRecord, service: AffectedService, store: string): boolean {
   const hadNoConnection = fault.kind === 'late-dependency'
-  const isBroken = hadNoConnection || service.errors.some(({ text }) => isAboutBrokenConnection(text))
+  const isBroken = hadNoConnection || service.lines.some(({ text }) => isAboutBrokenConnection(text))
   return isBroken && madeNoAttempt(record, fault, service, store)
 }
 
@@ -109,9 +109,9 @@ function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultR
     const isStarved = blamesOf(journal).some(
       ({ symptom, services }) => symptom === 'unconfirmed' && !services.includes(name),
     )
-    if (isStarved && affected.errors.length === 0 && !affected.keepsExiting) return []
+    if (isStarved && affected.lines.length === 0 && !affected.keepsExiting) return []
     // No setting of a pool renews a lost subscription.
-    if (affected.lostSubscriptions.length > 0 && affected.errors.length === 0) return []
+    if (affected.lostSubscriptions.length > 0 && affected.lines.length === 0) return []
     if (hasGivenUp(record, fault, affected, storeOf(fault))) return [{ service: name, symptoms: ['stays-down'] }]
     const held = brokenConnections(record, fault, { isLate }).filter(({ service }) => service === name)
     return held.map((connections) => findingOfHeld(connections, fault, journal))

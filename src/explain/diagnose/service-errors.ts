@@ -2,7 +2,7 @@
 import { faultSpans } from '#judge/measure/history/fault-spans.ts'
 import { isErrorLine, isStackFrame, mostFrequent, sameTraceRatio } from '#judge/measure/services/error-lines.ts'
 import type { AffectedService } from '#judge/measure/services/services.ts'
-import type { RepeatedError } from '#judge/measure/services/subjects.ts'
+import type { RepeatedLine } from '#judge/measure/services/new-lines.ts'
 import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
 import { templateOf } from '#schema/record/log-template.ts'
 import { formatCount } from '#schema/values.ts'
@@ -61,7 +61,7 @@ export function rejectionCauses({ rejections }: Outage, known: Causes): Causes {
 }
 
 /** The errors in order of frequency. Lines that are about equally frequent count as one, like those of a stack trace. */
-function distinctErrors(errors: readonly RepeatedError[]): readonly RepeatedError[] {
+function distinctErrors(errors: readonly RepeatedLine[]): readonly RepeatedLine[] {
   const messages = errors.filter(({ text }) => !isStackFrame(text))
   const first = mostFrequent(messages)
   if (first === undefined) return []
@@ -77,7 +77,7 @@ export function serviceErrors(outage: Outage, known: Causes, affected: readonly 
   const lasting = affected.filter(({ state }) => state === 'failed' || state === 'lasting')
   const limit = known.every(({ isSymptom }) => isSymptom) ? maxClues : 1
   const causes = lasting
-    .flatMap(({ errors }) => distinctErrors(errors).slice(0, limit))
+    .flatMap(({ lines }) => distinctErrors(lines).slice(0, limit))
     .map(({ service, text, firstMs, count }) => {
       const times = formatCount(count, 'time')
       const isQuoted = isQuotedIn(known, { service, text })
@@ -85,7 +85,7 @@ export function serviceErrors(outage: Outage, known: Causes, affected: readonly 
       return isQuoted ? { ...cause, summary: `${service} logged that error ${times}`, evidence: null } : cause
     })
   for (const { line, count, lastMs, isLate } of findErrors(outage)) {
-    if (lasting.some(({ name, errors }) => name === line.service && distinctErrors(errors).length > 0)) continue
+    if (lasting.some(({ name, lines }) => name === line.service && distinctErrors(lines).length > 0)) continue
     const quoted = [...known, ...causes].flatMap(({ topic, evidence }) =>
       topic !== 'logs' && evidence ? evidence : [],
     )

@@ -23,9 +23,10 @@ import { defect, fail, type Outcome, pass, passUnless, provisional, type Rule, u
  * CI. The diagnosis has the line.
  */
 function describeSymptoms(service: AffectedService, record: DrillRecord): string {
-  const { name, state, errors, stopped, keepsExiting } = service
+  const { name, lines, stopped, keepsExiting } = service
   if (keepsExiting) return `${name} kept exiting`
-  const symptoms = errors.length === 0 ? [] : [`kept logging ${state === 'failed' ? 'a new' : 'an'} error`]
+  const noun = lines.some(({ isError }) => isError) ? 'error' : 'line'
+  const symptoms = lines.length === 0 ? [] : [`kept logging a new ${noun}`]
   if (stopped.length > 0)
     symptoms.push(`stopped using ${formatList(stopped.map(({ dependency }) => dependency.join('/')))}`)
   for (const [store, lost] of Map.groupBy(service.lostSubscriptions, (subscription) => subscription.store))
@@ -71,10 +72,11 @@ function judgeUndecided(service: AffectedService, record: DrillRecord, passed: s
 function findUnobserved(record: DrillRecord): readonly Outcome[] {
   const { services, traffic = [] } = record.evidence
   const endMs = disturbanceOf(record)!.toMs
-  return services!.services.flatMap(({ name, errors, isLost }) => {
+  return services!.services.flatMap(({ name, log, discardedUntilMs = -Infinity, isLost }) => {
     if (isLost) return []
-    if (errors === null)
-      return unknown(`the log of ${name} could not be read; use a logging driver that Docker can read`)
+    if (log === null) return unknown(`the log of ${name} could not be read; use a logging driver that Docker can read`)
+    if (discardedUntilMs > endMs)
+      return unknown(`${name} logged too many kinds of line to keep; list those with random text under accept.errors`)
     const endsMs = traffic.find(({ caller }) => caller === name)?.endsMs
     if (endsMs === undefined || endsMs.some((atMs) => atMs >= endMs)) return []
     const uncounted = unknown(`the traffic of ${name} could not be counted; use a kernel with nftables`)
@@ -87,9 +89,9 @@ export const serviceRecovery = {
   id: 'service-recovery',
   kind: 'liveness',
   summary:
-    'After the last heal and the recovery limit, no service keeps exiting or logging an error, or has lost a subscription or stopped using a dependency, unless it also does so in a healthy period.',
+    'After the last heal and the recovery limit, no service keeps exiting or logging a new line, or has lost a subscription or stopped using a dependency, unless it also does so in a healthy period.',
   remedy:
-    'Make the service reconnect and subscribe again, or restart cleanly. List a harmless error under `accept.errors`.',
+    'Make the service reconnect and subscribe again, or restart cleanly. List a harmless line under `accept.errors`.',
   excusedBy: ['outside-fault', 'cpu'],
   notApplicable: whyServicesAreUnjudged,
   judge(drill) {
@@ -119,7 +121,7 @@ export const statementsAccepted: Rule = {
   id: 'statements-accepted',
   kind: 'liveness',
   summary:
-    'Once a Postgres or MySQL primary is ready after a fault or a restore, no requests fail because it rejects statements that worked before.',
+    'Once a Postgres primary is ready after a fault, or any store after a restore, no requests fail because it rejects statements that worked before.',
   remedy: 'Make the backup or the standby complete, with its sequences, grants and extensions.',
   excusedBy: [],
   notApplicable: ({ rejections }) =>

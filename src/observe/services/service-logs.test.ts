@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ErrorLog } from './error-log.ts'
+import { maxTemplates, TemplateLog } from './template-log.ts'
 import { TrafficLog } from './traffic-log.ts'
 
 test("a pod's totals become counts for each service, across a new address and a restart", () => {
@@ -37,17 +37,41 @@ test('attempts to reach an address outside the world are timed, and are no flow'
   assert.deepEqual({ flows, blockedMs }, { flows: [], blockedMs: { '192.0.2.1': [2000] } })
 })
 
-test('errors are counted by kind and redacted, even among many unique ones', () => {
-  const log = new ErrorLog()
-  for (const atMs of [0, 20, 1000]) log.add(atMs, `\u001B[31mERROR\u001B[0m job ${atMs} with swordfish\n`)
-  for (let length = 1; length < 700; length += 1) log.add(2000, `ERROR ${'x'.repeat(length)}`)
-  const errors = log.summarize((text) => text.replaceAll('swordfish', '***'))
-  assert.equal(errors.length, 500)
-  assert.deepEqual(errors[0], {
-    text: 'ERROR job 0 with ***',
+test('every line is counted by its template, and redacted', () => {
+  const log = new TemplateLog([])
+  for (const atMs of [10, 20, 1000]) log.add(atMs, `\u001B[31mjob\u001B[0m ${atMs} with swordfish\n`)
+  for (const line of ['{"level":30}', '{"level":50}', 'lost=0', 'lost=7', 'lost=8', '']) log.add(2000, line)
+  const [first, ...others] = log.summarize((text) => text.replaceAll('swordfish', '***'))
+  assert.deepEqual(first, {
+    text: 'job 10 with ***',
     bursts: [
-      [0, 2],
+      [10, 2],
       [1000, 1],
     ],
   })
+  assert.deepEqual(
+    others.map(({ text }) => text),
+    ['{"level":30}', '{"level":50}', 'lost=0', 'lost=7'],
+  )
+})
+
+/** A log with one recurring line among more random ones than it can keep. */
+function flooded(accepted: readonly string[]): TemplateLog {
+  const log = new TemplateLog(accepted)
+  for (let index = 0; index < maxTemplates + 10; index += 1) {
+    if (index % 100 === 0) log.add(100 * index, 'gave up')
+    log.add(100 * index, `id ${String(index).replaceAll(/\d/g, (digit) => 'abcdefghij'[Number(digit)]!)}`)
+  }
+  return log
+}
+
+test('the limit discards the templates that have not recurred, and states until when', () => {
+  const log = flooded([])
+  const templates = log.summarize(String)
+  assert.deepEqual([templates.length, templates[0]!.bursts.length, log.discardedUntilMs], [maxTemplates, 21, 1000])
+})
+
+test('accepted lines do not use up the limit', () => {
+  const log = flooded(['^id '])
+  assert.deepEqual([log.summarize(String).length, log.discardedUntilMs], [2, undefined])
 })

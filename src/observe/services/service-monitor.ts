@@ -1,8 +1,9 @@
-// Reads the errors and the traffic of every service.
+// Reads the log and the traffic of every service.
 import { exitsOf } from '#judge/measure/history/exits.ts'
 import { monitoredServicesOf } from '#plugins/registry.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
+import { nothingAccepted } from '#schema/topology/accept.ts'
 import { includesTarget, type Service, type Target, targetName } from '#schema/topology/service.ts'
 import type { ObservedService } from '#schema/record/service-recovery.ts'
 import type { Site } from '#schema/topology/sites.ts'
@@ -15,7 +16,7 @@ import { type ContainerWorld, hasContainers } from '#world/running-world.ts'
 import { lostRegionsOf } from '#chaos/affected-regions.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import type { Observation, Observer, ObserverScope } from '#plugins/observer.ts'
-import { ErrorLog } from './error-log.ts'
+import { TemplateLog } from './template-log.ts'
 import { TrafficLog } from './traffic-log.ts'
 
 /** The time before the drill that is read, which shows what a service does periodically. */
@@ -26,7 +27,7 @@ const logDelayMs = 100
 
 type MonitorScope = Omit<ObserverScope, 'world'>
 
-interface Source<Log extends ErrorLog | TrafficLog = ErrorLog | TrafficLog> {
+interface Source<Log extends TemplateLog | TrafficLog = TemplateLog | TrafficLog> {
   readonly container: Service
   readonly log: Log
   /** The start of the observation; null if the container was not running when the drill began. */
@@ -51,11 +52,12 @@ export const serviceObserver: Observer = { start }
 async function start({ world, ...scope }: ObserverScope): Promise<Observation | undefined> {
   const services = monitoredServicesOf(world.topology)
   if (services.length === 0 || !hasContainers(world)) return undefined
-  const open = async (container: Service): Promise<Source<ErrorLog>> => {
+  const { accept = nothingAccepted } = world.topology
+  const open = async (container: Service): Promise<Source<TemplateLog>> => {
     // Read only since the container's start. An earlier drill may have broken the previous process, whose errors must
     // not count as normal.
     const fromMs = await readStartMs(world, container, scope).catch(() => null)
-    return { container, log: new ErrorLog(), sinceMs: fromMs, readUntilMs: fromMs ?? 0, hasGap: false }
+    return { container, log: new TemplateLog(accept.errors), sinceMs: fromMs, readUntilMs: fromMs ?? 0, hasGap: false }
   }
   const monitor = new ServiceMonitor(world, scope, await Promise.all(services.map(open)))
   return { isCostly: true, read: (record) => monitor.read(record) }
@@ -64,11 +66,11 @@ async function start({ world, ...scope }: ObserverScope): Promise<Observation | 
 class ServiceMonitor {
   readonly #world: ContainerWorld
   readonly #scope: MonitorScope
-  readonly #services: readonly Source<ErrorLog>[]
+  readonly #services: readonly Source<TemplateLog>[]
   #loadFromNs: bigint | undefined
   readonly #pods: readonly Source<TrafficLog>[]
 
-  constructor(world: ContainerWorld, scope: MonitorScope, services: readonly Source<ErrorLog>[]) {
+  constructor(world: ContainerWorld, scope: MonitorScope, services: readonly Source<TemplateLog>[]) {
     this.#world = world
     this.#scope = scope
     this.#services = services
@@ -95,7 +97,8 @@ class ServiceMonitor {
         isStopped: includesTarget(stopped, container),
         sinceMs: source.sinceMs,
         exits: await this.#readExits(container, events),
-        errors: hasGap ? null : log.summarize(redact),
+        log: hasGap ? null : log.summarize(redact),
+        discardedUntilMs: log.discardedUntilMs,
       }),
     )
     const names = new Map(

@@ -14,3 +14,30 @@ export function templateOf(text: string): string {
     .replaceAll(/\s+/g, ' ')
     .trim()
 }
+
+/** The ways in which loggers state a level: a field, a word in brackets or in capitals, a prefix, or the sign of Redis. */
+const levelForms = [
+  /\b(?:level(?:name|_name)?|lvl|severity)"?[=:] ?"?(\w+)/i,
+  /"s":"([A-Z])\d?"/,
+  /\[([TDIWEF]|[Nn]ote|debug|info|notice|warn|error|crit|alert|emerg)\]/,
+  /\b(TRACE|DEBUG|INFO?|NOTICE|LOG|STATEMENT|DETAIL|WARN(?:ING)?|ERR(?:OR)?|SEVERE|CRITICAL|FATAL|PANIC)\b/,
+  /^(debug|info):/,
+  /^\d+:[MSCX] [\w :.]+ ([*#]) /,
+]
+
+/** The level that a line states, in the logger's own spelling; empty if there is none. */
+export function levelOf(line: string): string {
+  const matches = levelForms.map((form) => form.exec(line)).filter((match) => match !== null)
+  return matches.toSorted((left, right) => left.index - right.index)[0]?.[1] ?? ''
+}
+
+/** A zero that is no part of a time, an address or a decimal number. */
+const zeros = /(?<![\w./-]|\d:)0(?![\w.:/-])/g
+
+/**
+ * A template that keeps the level even if it is a number, and distinguishes zero from other numbers, because
+ * `sent=9 dropped=0` and `sent=0 dropped=9` have opposite meanings.
+ */
+export function detailedTemplateOf(line: string): string {
+  return `${levelOf(line)} ${templateOf(line.replaceAll(zeros, '∅'))}`
+}

@@ -2,14 +2,14 @@
 import { z } from 'zod'
 import { callerTraffic } from './traffic.ts'
 
-/** The error lines of one service that differ only in numbers, addresses and IDs. */
-const loggedError = z.object({
+/** The lines of one service that differ only in numbers, addresses and IDs. */
+const logTemplate = z.object({
   /** The first such line. It is redacted, but untrusted. */
   text: z.string(),
   /** The time and the number of lines of each burst, in chronological order. */
   bursts: z.array(z.tuple([z.number(), z.int()])).readonly(),
 })
-export type LoggedError = z.infer<typeof loggedError>
+export type LogTemplate = z.infer<typeof logTemplate>
 
 const observedService = z.object({
   name: z.string(),
@@ -30,8 +30,10 @@ const observedService = z.object({
   sinceMs: z.number().nullable(),
   /** Set if it exited on its own. `restartedMs` is its latest start; null if it was not running at the end. */
   exits: z.object({ timesMs: z.array(z.number()).readonly(), restartedMs: z.number().nullable() }).optional(),
-  /** Null if its log could not be read completely. */
-  errors: z.array(loggedError).readonly().nullable(),
+  /** In order of first occurrence. Null if its log could not be read completely. */
+  log: z.array(logTemplate).readonly().nullable(),
+  /** Set if the log had too many templates. Those that did not occur after this time may be missing. */
+  discardedUntilMs: z.number().optional(),
 })
 export type ObservedService = z.infer<typeof observedService>
 

@@ -9,7 +9,10 @@ export const acceptSettings = z.strictObject({
     .describe(
       'The stores and folders (`SERVICE:PATH`) whose data may be lost, and the services that a second region may lack, or that may do work there while it has no users.',
     ),
-  errors: z.array(regularExpression).default([]).describe('Regular expressions for log lines that are harmless.'),
+  errors: z
+    .array(regularExpression)
+    .default([])
+    .describe('Regular expressions for log lines that are harmless, whatever their level is.'),
   dependencies: z
     .array(z.string().regex(/^\S+ -> \S+$/, 'expected CALLER -> CALLEE, such as importer -> db'))
     .default([])

@@ -17,7 +17,7 @@ import {
   type MapRow,
   usesOf,
 } from '#schema/journal/map.ts'
-import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { mapCaseOf } from '#schema/runbook/runbook.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { policy } from '../../policy.ts'
@@ -28,7 +28,9 @@ import { exitsDuring } from '../history/exits.ts'
 import { type ClientOperation, hasTimedOut } from '../history/operations.ts'
 import { jobSeries, recoveryIn, requestSeries } from '../incidents/series.ts'
 import type { AvailabilitySeries } from '../incidents/windows.ts'
-import { isStackFrame, messageOfLine, mostFrequent } from '#judge/measure/services/error-lines.ts'
+import { messageOfLine, mostTelling } from '#judge/measure/services/error-lines.ts'
+import { isAccepted, kindsOf, templatesOf } from '#judge/measure/services/log-kinds.ts'
+import { nothingAccepted } from '#schema/topology/accept.ts'
 import { reduceLoadHint } from '../uncertainty/starvation.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { classify, type Column, columnsOf, faultSpanOf, hasFailed, latencyOf, typicalLatencyOf } from './columns.ts'
@@ -222,17 +224,16 @@ function findCallerError({ drill: { context }, mapCase, fault, span }: Scene): s
   if (fault === undefined || evidence.services === undefined) return undefined
   const replicas = runbook.map!.discovery.services.find(({ name }) => name === mapCase.caller)?.replicas ?? []
   const { services, observed } = evidence.services
-  const ignored = (runbook.topology.accept?.errors ?? []).map((source) => new RegExp(source))
+  const { accept = nothingAccepted } = runbook.topology
   const faultMs = sinceMs(originNs, fault.firstNs) - policy.logClockErrorMs
-  const errors = services
-    .flatMap(({ name, errors: own }) => (replicas.includes(name) ? (own ?? []) : []))
-    .filter(({ text }) => !isStackFrame(text) && !ignored.some((pattern) => pattern.test(text)))
-    .filter(({ bursts }) => !bursts.some(([atMs]) => atMs >= observed.fromMs && atMs < faultMs))
-    .map(({ text, bursts }) => ({
-      text,
-      count: bursts.filter(([atMs]) => atMs >= faultMs && atMs <= span.toMs).length,
+  const errors = kindsOf(services.filter(({ name }) => replicas.includes(name)).flatMap(templatesOf))
+    .filter((kind) => kind.isError && !isAccepted(kind, accept))
+    .filter(({ bursts }) => !bursts.some(([atMs]) => isWithin(atMs, { fromMs: observed.fromMs, toMs: faultMs })))
+    .map((kind) => ({
+      ...kind,
+      count: kind.bursts.filter(([atMs]) => isWithin(atMs, { ...span, fromMs: faultMs })).length,
     }))
-  const error = mostFrequent(errors.filter(({ count }) => count > 0))
+  const error = mostTelling(errors)
   return error && messageOfLine(error.text)
 }
 

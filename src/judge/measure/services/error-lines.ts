@@ -1,13 +1,7 @@
-// Recognizes errors in the logs of arbitrary programs.
+// Recognizes errors in the logs of arbitrary programs. The words here choose a quotation, or make a symptom a failure. They
+// must never make a line harmless.
+import { levelOf } from '#schema/record/log-template.ts'
 
-/** The ways in which loggers state a level: a field, a word in brackets or in capitals, or a prefix. */
-const levelForms = [
-  /\b(?:level(?:name|_name)?|lvl|severity)"?[=:] ?"?(\w+)/i,
-  /"s":"([A-Z])\d?"/,
-  /\[([TDIWEF]|[Nn]ote|debug|info|notice|warn|error|crit|alert|emerg)\]/,
-  /\b(TRACE|DEBUG|INFO?|NOTICE|LOG|STATEMENT|DETAIL|WARN(?:ING)?|ERR(?:OR)?|SEVERE|CRITICAL|FATAL|PANIC)\b/,
-  /^(debug|info):/,
-]
 /** The levels below a warning. The numbers are those of pino and Bunyan. */
 const lowLevels = /^([td]|[12]0|trace|debug|note|notice|log|statement|detail)$/i
 const infoLevels = /^(i|30|inf.*)$/i
@@ -23,45 +17,17 @@ const connectionErrors =
  */
 const harmlessPhrases =
   /(error|exception|fail)\w*"?[=:] ?(0(?![\w.])|null|<?nil|none|false|""|\[\])|\b(0|no|without) (error|fail)\w*|timeout\w*"?[=:] ?\d|\bfailure:<|.*the above exception.*/gi
+/** A count of errors may be a total since the start. */
 const errorCounts = /\b(errors|exceptions|failures)"?[=:] ?\d+|\bfailed(=|": ?)\d+|\d+ (errors|failures)|, \d+ failed/gi
-
-const reachTerms =
-  /connect|reach|unavailable|refused|no route|timed? ?out|deadline exceeded|resol[uv]|no such host|not known|\b(dial|down|peer|upstreams?|unhealthy|EAI_AGAIN|ENOTFOUND|ECONN\w+)\b/i
-/** Errors that show that the client has kept a broken connection, or has reached a server. */
-const ownConnectionErrors =
-  /connection (is |was |already )+closed|(bad|invalid|too many) connection|not connected|connection slots/i
-
-/**
- * Whether an error is about failing to reach a lost service. Such errors are expected after a permanent fault. A line
- * qualifies if it names a lost service, or if it reports a connection problem and names no surviving service.
- */
-export function isAboutReaching(line: string, lost: readonly string[], survivors: readonly string[]): boolean {
-  if (line.split(/[^\w-]+/).some((word) => lost.includes(word))) return true
-  const namesSurvivor = line.matchAll(/([\w-]+):\d+/g).some(([, host]) => survivors.includes(host!))
-  return reachTerms.test(line) && !ownConnectionErrors.test(line) && !namesSurvivor
-}
-
-/** Errors that a retry or a new session cures: a cancellation, a conflict, or the state of one session. */
-const sessionErrors =
-  /cancel|deadlock|serializ|read.?only|transaction is aborted|prepared statement|link failure|\bEOF\b/i
-
-/** Whether an error may be the server's answer to a statement itself. The quoted names of tables and keys are ignored. */
-export function isAboutStatement(line: string): boolean {
-  const message = messageOfLine(line).replaceAll(/(["'`])[\w.]+\1/g, '')
-  return ![reachTerms, connectionErrors, sessionErrors].some((terms) => terms.test(message))
-}
-
-function levelOf(line: string): string {
-  const matches = levelForms.map((form) => form.exec(line)).filter((match) => match !== null)
-  return matches.toSorted((left, right) => left.index - right.index)[0]?.[1] ?? ''
-}
 
 export const hasErrorLevel = (line: string): boolean => highLevels.test(levelOf(line))
 
 export const isAboutBrokenConnection = (line: string): boolean => connectionErrors.test(line)
 
 function mentionsError(line: string): boolean {
-  return errorTerms.test(line.replaceAll(harmlessPhrases, '')) || connectionErrors.test(line)
+  return (
+    errorTerms.test(line.replaceAll(harmlessPhrases, '').replaceAll(errorCounts, '')) || connectionErrors.test(line)
+  )
 }
 
 /**
@@ -98,11 +64,6 @@ export function isStackFrame(line: string): boolean {
   return /^(\t| {2}|\([^()]*\)$)/.test(line) || stackFrames.some((frame) => frame.test(line))
 }
 
-/** Whether a line looks like an error only because it has a count of errors, which may cover any period. */
-export function onlyCountsErrors(line: string): boolean {
-  return !isErrorLine(line.replaceAll(errorCounts, ''))
-}
-
 /** Extracts the message of a structured line, which may be truncated, or else removes a leading process ID or timestamp. */
 export function messageOfLine(raw: string): string {
   const fields = [...raw.matchAll(/\b(?:msg|message|error|err)(?:": ?|=)"((?:[^"\\]|\\.)+)/g)]
@@ -122,4 +83,15 @@ export const sameTraceRatio = 0.9
 export function mostFrequent<Error extends { readonly count: number }>(errors: readonly Error[]): Error | undefined {
   const highest = Math.max(...errors.map(({ count }) => count))
   return errors.findLast(({ count }) => count >= sameTraceRatio * highest)
+}
+
+/** Selects the line to quote among lines of any kind. It prefers errors to other messages, and those to stack frames. */
+export function mostTelling<Line extends Readonly<{ count: number; text: string; isError: boolean }>>(
+  lines: readonly Line[],
+): Line | undefined {
+  const logged = lines.filter(({ count }) => count > 0)
+  const messages = logged.filter(({ text }) => !isStackFrame(text))
+  return mostFrequent(
+    [messages.filter(({ isError }) => isError), messages, logged].find(({ length }) => length > 0) ?? [],
+  )
 }

@@ -1,9 +1,9 @@
 // Finds the periods in which a primary was ready, but rejected statements that had worked before. Such an outage may end
 // without a repair, as when the load uses up the IDs of the restored rows, but its length then grows with the data.
-import { availableNsOf } from '#schema/journal/journal.ts'
+import { availableNsOf, hasTarget } from '#schema/journal/journal.ts'
 import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
-import { templateOf } from '#schema/record/log-template.ts'
-import type { LoggedError, ObservedService } from '#schema/record/service-recovery.ts'
+import { levelOf } from '#schema/record/log-template.ts'
+import type { ObservedService } from '#schema/record/service-recovery.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
 import { policy } from '../../policy.ts'
 import type { History } from '../history/history.ts'
@@ -11,106 +11,79 @@ import type { ClientOperation } from '../history/operations.ts'
 import { restoreSteps } from '../incidents/causes.ts'
 import { roleChangesOf, termsAt, termsOf } from '../metrics/roles.ts'
 import type { DrillRecord } from '../record.ts'
-import { isAboutStatement, isStackFrame, messageOfLine, mostFrequent } from './error-lines.ts'
+import { messageOfLine, mostTelling } from './error-lines.ts'
+import { type Burst, countLines, isAccepted, kindsOf, type LogKind, searchIn, templatesOf } from './log-kinds.ts'
 import { disturbanceOf } from './symptom.ts'
 import { withoutCrawl } from './without-crawl.ts'
 
-/** It lasts from the first to the last error with which a request failed. */
+/** It lasts from the first to the last line with which a request failed. */
 export interface Rejection extends Span {
-  /** The service that logged the errors. */
+  /** The service that logged the lines. */
   readonly service: string
-  /** The most frequent error, which is untrusted text. */
+  /** The most frequent message, which is untrusted text. */
   readonly text: string
-  /** The number of requests that failed with an error. */
+  /** The number of requests that failed with such a line. */
   readonly failed: number
 }
 
-interface Burst {
-  readonly error: LoggedError
-  readonly atMs: number
-  readonly lines: number
+/** The lines of one service that may each stand for a rejected statement. */
+interface Testimony {
+  readonly service: string
+  readonly kinds: readonly LogKind[]
+  /** The number of such lines that the healthy period had in a millisecond. */
+  readonly usualRate: number
 }
 
 /** The statuses of a proxy without a backend, or of an app that is still starting. */
 const statusesBeforeStart = new Set<unknown>([null, 404, 502, 503, 504])
 
-const countLines = (bursts: readonly Burst[]): number => bursts.reduce((sum, { lines }) => sum + lines, 0)
-const kindOf = ({ text }: LoggedError): string => templateOf(messageOfLine(text))
+const burstsIn = (bursts: readonly Burst[], span: Span) => bursts.filter(([atMs]) => isWithin(atMs, span))
+const lengthOf = ({ fromMs, toMs }: Span): number => toMs - fromMs
 
-function burstsOf(errors: readonly LoggedError[]): readonly Burst[] {
-  return errors.flatMap((error) => error.bursts.map(([atMs, lines]) => ({ error, atMs, lines })))
+/** The period from a moment until the next fault. None if a restore ends in it, because the data is missing until then. */
+function readyFrom(record: DrillRecord, fromMs: number): readonly Span[] {
+  const { originNs, faults } = record
+  const faultsMs = faults.filter(({ background }) => !background).map(({ firstNs }) => sinceMs(originNs, firstNs))
+  const period = { fromMs, toMs: Math.min(...faultsMs.filter((atMs) => atMs > fromMs)) }
+  const restoredMs = restoreSteps(record).map((step) => spanSince(originNs, step).toMs)
+  return restoredMs.some((atMs) => atMs !== fromMs && isWithin(atMs, period)) ? [] : [period]
+}
+
+/** The moments at which a server returned from a fault. */
+function returnsOf({ originNs, faults }: DrillRecord, service: string): readonly number[] {
+  return faults
+    .filter((fault) => hasTarget(fault, service))
+    .map(availableNsOf)
+    .filter((ns) => ns !== null)
+    .map((ns) => sinceMs(originNs, ns))
 }
 
 /**
- * Returns a function that gives the moment since which a service's database had been ready, or null if it was not ready
- * at that time. It is ready once every fault has ended, or a promotion or a restore has replaced what the fault took.
+ * Finds whether the lines of a period made requests fail. Lines and failures must account for each other: a retried job
+ * may hit a unique index while requests fail for another reason, such as a dead connection.
  */
-function readinessOf(record: DrillRecord, service: string, healthy: Span): (atMs: number) => number | null {
-  const { originNs } = record
-  const roles = roleChangesOf(record).filter((change) => change.service === service)
-  const terms = termsOf(roles, originNs)
-  const restores = restoreSteps(record).map((step) => spanSince(originNs, step))
-  const promotionsMs = terms.flatMap(({ fromMs, isResumed }) => (isResumed ? [] : fromMs))
-  const takeoversMs = [...promotionsMs, ...restores.map(({ toMs }) => toMs)]
-  const faults = record.faults.flatMap((fault) => {
-    if (fault.background) return []
-    const fromMs = sinceMs(originNs, fault.firstNs)
-    const availableNs = availableNsOf(fault)
-    const endMs = availableNs === null ? Infinity : sinceMs(originNs, availableNs)
-    return { fromMs, toMs: Math.min(endMs, ...takeoversMs.filter((atMs) => atMs > fromMs)) }
-  })
-  // The data is missing from the fault that a restore responds to.
-  const withoutData = restores.map(({ fromMs, toMs }) => {
-    const lossMs = faults.findLast((fault) => fault.fromMs <= fromMs)?.fromMs
-    return { fromMs: lossMs ?? -Infinity, toMs }
-  })
-  const outages = [...faults, ...withoutData]
-  const endsMs = [...outages.map(({ toMs }) => toMs), ...promotionsMs]
-  return (atMs) => {
-    const isOtherMember = roles.length > 0 && termsAt(terms, atMs).length === 0
-    if (isOtherMember || outages.some((outage) => isWithin(atMs, outage))) return null
-    const readyMs = Math.max(...endsMs.filter((endMs) => endMs <= atMs))
-    return readyMs > healthy.toMs ? readyMs : null
-  }
-}
-
-/** Omits the kinds of error that were about as frequent in an earlier period. */
-function withoutKnown(bursts: readonly Burst[], earlier: readonly Burst[], period: Span): readonly Burst[] {
-  const known = Map.groupBy(
-    earlier.filter(({ atMs }) => isWithin(atMs, period)),
-    ({ error }) => kindOf(error),
-  )
-  return [...Map.groupBy(bursts, ({ error }) => error)].flatMap(([error, own]) => {
-    const rate = countLines(own) / Math.max(policy.minRejectionMs, own.at(-1)!.atMs - own[0]!.atMs)
-    const earlierRate = countLines(known.get(kindOf(error)) ?? []) / (period.toMs - period.fromMs)
-    return earlierRate > policy.knownErrorRatio * rate ? [] : own
-  })
-}
-
-/**
- * Finds whether the errors made requests fail. Errors and failures must account for each other: a retried job may hit a
- * unique index while requests fail for another reason, such as a dead connection.
- */
-function matchFailures(service: string, bursts: readonly Burst[], failures: readonly ClientOperation[]): Rejection[] {
-  const isCauseOf = ({ atMs }: Burst, { doneMs }: ClientOperation): boolean =>
-    doneMs >= atMs - policy.logClockErrorMs && doneMs <= atMs + policy.rejectionLagMs
+function matchFailures(testimony: Testimony, period: Span, allFailures: readonly ClientOperation[]): Rejection[] {
+  const { service, kinds, usualRate } = testimony
+  const failures = allFailures.filter(({ sentMs }) => isWithin(sentMs, period))
+  const isCauseOf = ([atMs]: Burst, { doneMs }: ClientOperation): boolean =>
+    isWithin(doneMs, { fromMs: atMs - policy.logClockErrorMs, toMs: atMs + policy.rejectionLagMs })
+  const bursts = kinds.flatMap((kind) => burstsIn(kind.bursts, period))
   const harmful = bursts.filter((burst) => failures.some((failure) => isCauseOf(burst, failure)))
-  const timesMs = harmful.map(({ atMs }) => atMs).toSorted((left, right) => left - right)
-  const span = { fromMs: timesMs[0] ?? 0, toMs: timesMs.at(-1) ?? 0 }
+  const timesMs = harmful.map(([atMs]) => atMs)
+  const span = { fromMs: Math.min(...timesMs), toMs: Math.max(...timesMs) }
+  if (lengthOf(span) < policy.minOutageMs) return []
   const explained = failures.filter((failure) => harmful.some((burst) => isCauseOf(burst, failure)))
-  const failed = Math.min(explained.length, countLines(harmful))
+  const failed = Math.min(explained.length, Math.round(countLines(harmful) - usualRate * lengthOf(span)))
   const explainsMostFailures = 2 * failed > failures.filter(({ doneMs }) => isWithin(doneMs, span)).length
-  const isMostlyHarmful = 2 * harmful.length > bursts.filter(({ atMs }) => isWithin(atMs, span)).length
-  const isLasting = failed >= policy.minRejectedRequests && span.toMs - span.fromMs >= policy.minRejectionMs
-  if (!isLasting || !explainsMostFailures || !isMostlyHarmful) return []
-  const kinds = [...Map.groupBy(harmful, ({ error }) => error)]
-  const { error } = mostFrequent(kinds.map(([kind, own]) => ({ error: kind, count: countLines(own) })))!
-  return [{ ...span, service, text: messageOfLine(error.text), failed }]
+  const isMostlyHarmful = 2 * harmful.length > burstsIn(bursts, span).length
+  if (failed < policy.minRejectedRequests || !explainsMostFailures || !isMostlyHarmful) return []
+  const { text } = mostTelling(kinds.map((kind) => ({ ...kind, count: countLines(burstsIn(kind.bursts, span)) })))!
+  return [{ ...span, service, text: messageOfLine(text), failed }]
 }
 
 /**
- * Postgres logs each statement that it rejects. MySQL logs none, so the logs of the other services stand in for its own,
- * but only after a restore, when no client can be talking to a former primary.
+ * Postgres logs each statement that it rejects. Other stores log none, so the logs of their clients stand in, but only
+ * after a restore, when no client can be talking to a former primary.
  * @returns null if no log would show a rejected statement
  */
 export function findRejections({ record, operations }: History): readonly Rejection[] | null {
@@ -119,36 +92,48 @@ export function findRejections({ record, operations }: History): readonly Reject
   if (evidence === undefined || disturbed === null) return null
   const { services, observed } = evidence
   const { accept = nothingAccepted } = record.runbook.topology
-  const isCandidate = ({ text }: LoggedError): boolean =>
-    isAboutStatement(text) && !isStackFrame(text) && !accept.errors.some((source) => new RegExp(source).test(text))
+  const servers = services.filter(({ product }) => product === 'postgres')
+  const restores = restoreSteps(record).map((step) => spanSince(record.originNs, step))
+  if (servers.length + restores.length === 0) return null
   const failures = operations.filter(({ outcome, shed }) => outcome !== 'ok' && !shed)
+  const candidatesOf = (service: ObservedService) =>
+    kindsOf(templatesOf(service)).filter((kind) => !isAccepted(kind, accept))
   const healthy = { fromMs: observed.fromMs, toMs: disturbed.fromMs }
+  // An error may move to another server with a role.
+  const inServers = searchIn(servers)
 
-  /** @param witnesses services whose logs are compared with each other's, because an error may move with a role */
-  function findIn(witnesses: readonly ObservedService[], isWanted: typeof isCandidate, failed: typeof failures) {
-    const earlier = witnesses.flatMap(({ errors }) => burstsOf(errors ?? []))
-    return witnesses.flatMap(({ name, errors }) => {
-      const readySince = readinessOf(record, name, healthy)
-      const own = burstsOf((errors ?? []).filter(isWanted))
-      return [...Map.groupBy(own, ({ atMs }) => readySince(atMs))].flatMap(([readyMs, bursts]) => {
-        if (readyMs === null) return []
-        const later = failed.filter(({ sentMs }) => sentMs >= readyMs)
-        return matchFailures(name, withoutKnown(bursts, earlier, healthy), later)
-      })
-    })
+  function findInServer(server: ObservedService): readonly Rejection[] {
+    const roles = roleChangesOf(record).filter(({ service }) => service === server.name)
+    const terms = termsOf(roles, record.originNs)
+    const isPrimary = ([atMs]: Burst): boolean => roles.length === 0 || termsAt(terms, atMs).length > 0
+    // The severity ERROR aborts a statement in a session that works. FATAL refuses or ends the session.
+    const kinds = candidatesOf(server)
+      .filter(({ text }) => levelOf(text) === 'ERROR')
+      .map((kind) => ({ ...kind, bursts: kind.bursts.filter(isPrimary) }))
+    const usualRate = countLines(burstsIn(kinds.flatMap(inServers), healthy)) / lengthOf(healthy)
+    const promotionsMs = terms.filter(({ isResumed }) => !isResumed).map(({ fromMs }) => fromMs)
+    return [...promotionsMs, ...returnsOf(record, server.name), ...restores.map(({ toMs }) => toMs)]
+      .filter((readyMs) => readyMs > healthy.toMs)
+      .flatMap((readyMs) => readyFrom(record, readyMs))
+      .flatMap((period) => matchFailures({ service: server.name, kinds, usualRate }, period, failures))
+      .slice(0, 1)
   }
 
-  const servers = services.filter(({ product }) => product === 'postgres')
-  // Postgres refuses or ends a session with the level FATAL.
-  const logged = findIn(servers, (error) => isCandidate(error) && /\bERROR\b/.test(error.text), failures)
-  const [restore] = restoreSteps(record)
-  if (restore === undefined || services.every(({ product }) => product !== 'mysql'))
-    return servers.length === 0 ? null : logged
+  function findInClient(client: ObservedService, restore: Span): readonly Rejection[] {
+    // A line that a client also logged while the server was down, such as "request failed", shows no rejection.
+    const kinds = candidatesOf(client)
+      .filter(({ bursts }) => bursts.length >= policy.minRejectedRequests)
+      .filter(({ bursts }) => burstsIn(bursts, { fromMs: healthy.fromMs, toMs: restore.fromMs }).length === 0)
+    const answered = failures.filter(({ status }) => !statusesBeforeStart.has(status))
+    const testimony = { service: client.name, kinds, usualRate: 0 }
+    return readyFrom(record, restore.toMs).flatMap((period) => matchFailures(testimony, period, answered))
+  }
 
-  // An error that a client also logged while the server was down, such as "request failed", shows no rejection.
-  const down = { fromMs: disturbed.fromMs, toMs: sinceMs(record.originNs, restore.fromNs) }
-  const isSpecific = (error: LoggedError) => isCandidate(error) && !error.bursts.some(([atMs]) => isWithin(atMs, down))
+  // After an emulated demotion, the same log has the refusals of the old sessions, which are those of a standby.
+  const isDemoted = ({ name }: ObservedService): boolean =>
+    record.faults.some((fault) => fault.mode === 'read-only' && hasTarget(fault, name))
+  const logged = servers.filter((server) => !isDemoted(server)).flatMap(findInServer)
+  if (logged.length > 0) return logged
   const clients = services.filter(({ product }) => product === undefined)
-  const answered = failures.filter(({ status }) => !statusesBeforeStart.has(status))
-  return [...logged, ...findIn(clients, isSpecific, answered)]
+  return restores.flatMap((restore) => clients.flatMap((client) => findInClient(client, restore)))
 }

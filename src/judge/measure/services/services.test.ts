@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { loadClients } from '#schema/record/traffic.ts'
 import { application, every, logs } from '#test/rules/services.ts'
 import type { DrillRecord } from '../record.ts'
-import { isAboutReaching, isErrorLine } from './error-lines.ts'
+import { isErrorLine } from './error-lines.ts'
 import { findAffectedServices } from './services.ts'
 
 test('recognizes the errors of common programs', () => {
@@ -44,24 +44,9 @@ test('takes no other line for an error', () => {
 
 const affectedIn = (record: DrillRecord) => findAffectedServices(record, { isServing: true })
 
-test('recognizes the errors with which the members of common clusters miss a lost one', () => {
-  const lines = [
-    `ERROR: Failed to get list of machines from http://etcd1:2379/v3: MaxRetryError("HTTPConnectionPool(host='etcd1')")`,
-    '{"level":"warn","msg":"prober detected unhealthy status","error":"dial tcp 10.0.0.2:2380: i/o timeout"}',
-    '{"level":"warn","msg":"failed to get version","error":"Get \\"http://10.0.0.2:2380/version\\": context deadline exceeded"}',
-    'Error condition on socket for SYNC: Connection refused',
-    "Failed to resolve hostname 'primary'",
-    'WARN [Controller id=2] Connection to node 1 could not be established. Node may not be available.',
-  ]
-  assert.deepEqual(
-    lines.filter((line) => !isAboutReaching(line, ['etcd1'], ['etcd2'])),
-    [],
-  )
-})
-
 test('blames the client, and not the store that logs its errors too', () => {
   const record = application({}, { worker: logs(...every(1, 10)), db: logs(...every(1, 10)) })
-  const found = affectedIn(record).map(({ name, state, errors }) => [name, state, errors[0]?.count])
+  const found = affectedIn(record).map(({ name, state, lines }) => [name, state, lines[0]?.count])
   assert.deepEqual(found, [['worker', 'failed', 41]])
 })
 

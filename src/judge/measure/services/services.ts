@@ -7,8 +7,9 @@ import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { DependencyMap } from './dependencies.ts'
+import { findRepeatedLines, type RepeatedLine } from './new-lines.ts'
 import { connectionsOf } from './pools.ts'
-import { findCrashLoop, findRepeatedErrors, findStoppedUses, type RepeatedError, type StoppedUse } from './subjects.ts'
+import { findCrashLoop, findStoppedUses, type StoppedUse } from './subjects.ts'
 import { findLostSubscriptions, type LostSubscription } from './subscriptions.ts'
 import { type Assessment, disturbanceOf, type Scene, type ServiceRecord } from './symptom.ts'
 import { withoutCrawl } from './without-crawl.ts'
@@ -19,7 +20,7 @@ export interface AffectedService extends Assessment {
   readonly isStore: boolean
   readonly keepsExiting: boolean
   /** In order of first occurrence. */
-  readonly errors: readonly RepeatedError[]
+  readonly lines: readonly RepeatedLine[]
   readonly stopped: readonly StoppedUse[]
   readonly lostSubscriptions: readonly LostSubscription[]
 }
@@ -43,11 +44,11 @@ const worstFirst = ['failed', 'lasting', 'open', 'fading'] as const
 function findAffected(scene: Scene): readonly AffectedService[] {
   return scene.services.flatMap((service) => {
     if (service.isLost || service.isStopped) return []
-    const errors = findRepeatedErrors(service, scene)
+    const lines = findRepeatedLines(service, scene)
     const stopped = findStoppedUses(service, scene)
     const loops = findCrashLoop(service, scene)
     const subscriptions = findLostSubscriptions(service, scene)
-    const all = [...errors, ...stopped, ...loops, ...subscriptions]
+    const all = [...lines, ...stopped, ...loops, ...subscriptions]
     const state = worstFirst.find((candidate) => all.some((symptom) => symptom.state === candidate))
     if (state === undefined) return []
     const isWorst = (symptom: Assessment): boolean => symptom.state === state
@@ -64,7 +65,7 @@ function findAffected(scene: Scene): readonly AffectedService[] {
       doubt: all.filter(isWorst).find(({ doubt }) => doubt)?.doubt,
       isStore: scene.map.isStore(service.name),
       keepsExiting: loops.some(isReported),
-      errors: errors.filter(errors.some(isWorst) ? isWorst : isReported),
+      lines: lines.filter(lines.some(isWorst) ? isWorst : isReported),
       stopped: stopped.filter(isReported),
       lostSubscriptions: subscriptions.filter(isReported),
     }
@@ -115,8 +116,8 @@ export function findAffectedServices(
  * The services that still used a read-only connection to this store, and so may have caused the errors in its log. They
  * may log no errors themselves.
  */
-export function clientsBehindError({ name, errors }: AffectedService, record: DrillRecord): readonly string[] {
-  if (errors.length === 0) return []
+export function clientsBehindError({ name, lines }: AffectedService, record: DrillRecord): readonly string[] {
+  if (lines.length === 0) return []
   const active = record.faults.flatMap((fault) => heldIn(connectionsOf(record, fault), 'active'))
   return [...new Set(active.filter(({ store }) => store === name).map(({ service }) => service))]
 }

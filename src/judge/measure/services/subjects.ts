@@ -1,83 +1,18 @@
-// Turns each kind of evidence about a service into a series of observations: its log, its exits and its dependencies.
-import { templateOf } from '#schema/record/log-template.ts'
+// Turns the exits of a service, and the traffic to its dependencies, into series of observations.
 import type { Span } from '#schema/nanoseconds.ts'
-import type { LoggedError, ObservedService } from '#schema/record/service-recovery.ts'
+import type { ObservedService } from '#schema/record/service-recovery.ts'
 import { loadClients, type TrafficCounter } from '#schema/record/traffic.ts'
 import { policy } from '../../policy.ts'
 import { type Edge, edgesOf, findRecurringUse, intervalMs, readingsOf, totalOf } from './dependencies.ts'
-import { isAboutReaching, messageOfLine, onlyCountsErrors } from './error-lines.ts'
 import { gapsOf, longestGapMs, neededAbsenceMs } from './recurrence.ts'
 import { type Assessment, assessRecurrence, type Scene, type Symptom } from './symptom.ts'
-
-export interface RepeatedError extends Symptom {
-  /** The log line, which is untrusted text. */
-  readonly text: string
-  /** The number of lines since the first fault. */
-  readonly count: number
-  readonly firstMs: number
-}
 
 export interface StoppedUse extends Symptom {
   /** A service, or the replicas of one. */
   readonly dependency: readonly string[]
 }
 
-const possibleTotal: Assessment = {
-  state: 'lasting',
-  doubt: 'the line only counts errors, and may be a total since the start; if so, list it under accept.errors',
-}
-
 const ascending = (left: number, right: number): number => left - right
-
-const templates = new WeakMap<LoggedError, string>()
-
-function templateOfError(error: LoggedError): string {
-  if (!templates.has(error)) templates.set(error, templateOf(messageOfLine(error.text)))
-  return templates.get(error)!
-}
-
-function timesOf(template: string, services: readonly ObservedService[]): readonly number[] {
-  return services
-    .flatMap(({ errors }) => errors ?? [])
-    .flatMap((error) => (templateOfError(error) === template ? error.bursts.map(([atMs]) => atMs) : []))
-}
-
-export function findRepeatedErrors({ name, errors }: ObservedService, scene: Scene): readonly RepeatedError[] {
-  const { services, observed, disturbed, map, accept, freshWorld } = scene
-  const lost = services.flatMap((service) => (service.isLost ? service.name : []))
-  const survivors = services.flatMap((service) => (service.isLost ? [] : service.name))
-  // Compare with the logs of all peers, because an error tied to a role, such as standby, moves to another member in a
-  // failover.
-  const isPeer = (service: ObservedService): boolean => map.peersOf(name).includes(service.name)
-  const freshPeers = freshWorld?.services.filter(isPeer) ?? []
-  const isComparable = freshPeers.length > 0 && freshPeers.every((peer) => peer.errors !== null)
-  return (errors ?? []).flatMap((error) => {
-    const own = error.bursts.filter(([atMs]) => atMs >= disturbed.fromMs)
-    if (own.length === 0 || accept.errors.some((source) => new RegExp(source).test(error.text))) return []
-    if (lost.length > 0 && isAboutReaching(error.text, lost, survivors)) return []
-    const template = templateOfError(error)
-    const earlier = timesOf(template, services.filter(isPeer)).filter((atMs) => atMs < disturbed.fromMs)
-    const series = {
-      timesMs: [...earlier.toSorted(ascending), ...own.map(([atMs]) => atMs)],
-      // Only the time under load counts as the healthy period, because an error may occur only under load.
-      healthyFromMs: observed.fromMs,
-      isInFreshWorld: isComparable
-        ? timesOf(template, freshPeers).some((atMs) => atMs >= freshWorld!.observed.fromMs)
-        : undefined,
-    }
-    const assessment = assessRecurrence(series, scene)
-    if (assessment === null) return []
-    const count = own.reduce((sum, [, lines]) => sum + lines, 0)
-    const isAmbiguous = assessment.state === 'failed' && onlyCountsErrors(error.text)
-    return {
-      ...(isAmbiguous ? possibleTotal : assessment),
-      service: name,
-      text: messageOfLine(error.text),
-      count,
-      firstMs: own[0]![0],
-    }
-  })
-}
 
 /**
  * Finds a service that keeps exiting, although its restart policy makes it look alive from time to time. Each second

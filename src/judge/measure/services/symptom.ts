@@ -136,6 +136,6 @@ export function assessRecurrence(series: BadSeries, scene: Scene): Assessment | 
   const needsTime = !hasEnded && (freshWorld !== undefined || countRounds(timesMs) < policy.minRounds)
   const doubt = isProvable
     ? undefined
-    : 'it recurred too rarely to prove that the fault caused it; read the log, and list a harmless error under accept.errors'
+    : 'it recurred too rarely to prove that the fault caused it; read the line, and list it under accept.errors if it is harmless'
   return { state: 'lasting', hasEnded, needsTime, neededHealthyMs, doubt }
 }

@@ -1,15 +1,15 @@
-// Removes from the evidence the period in which firedrill crawled the app's pages, so that the crawl's errors and
+// Removes from the evidence the period in which firedrill crawled the app's pages, so that the crawl's log lines and
 // traffic do not count as normal. This hides neither a recovery nor a lasting error, because a heal, a move or a fault
 // always follows a crawl under load.
 import type { Evidence } from '#schema/record/evidence.ts'
-import type { LoggedError, ObservedService } from '#schema/record/service-recovery.ts'
+import type { LogTemplate, ObservedService } from '#schema/record/service-recovery.ts'
 import type { CallerTraffic } from '#schema/record/traffic.ts'
 import { policy } from '../../policy.ts'
 import { intervalMs } from './dependencies.ts'
 import { longestGapMs } from './recurrence.ts'
 
-/** Whether an error was already recurring when the crawl began, so that the crawl has not provoked it. */
-function wasRecurring({ bursts }: LoggedError): boolean {
+/** Whether a line was already recurring when the crawl began, so that the crawl has not provoked it. */
+function wasRecurring({ bursts }: LogTemplate): boolean {
   const earlier = bursts.flatMap(([atMs]) => (atMs <= 0 ? atMs : [])).slice(-policy.minRounds)
   return earlier.length > 1 && earlier.at(-1)! + longestGapMs(earlier) >= 0
 }
@@ -41,14 +41,18 @@ export function withoutCrawl(evidence: Evidence): Evidence {
     }
   }
 
-  function cutError(error: LoggedError): LoggedError {
-    if (wasRecurring(error)) return error
-    const kept = error.bursts.filter(([atMs]) => isKept(atMs))
-    return { ...error, bursts: kept.map(([atMs, lines]) => [move(atMs), lines]) }
+  function cutTemplate(template: LogTemplate): LogTemplate {
+    if (wasRecurring(template)) return template
+    const kept = template.bursts.filter(([atMs]) => isKept(atMs))
+    return { ...template, bursts: kept.map(([atMs, lines]) => [move(atMs), lines]) }
   }
 
-  function cutService({ sinceMs, errors, ...service }: ObservedService): ObservedService {
-    return { ...service, sinceMs: sinceMs === null ? null : move(sinceMs), errors: errors?.map(cutError) ?? null }
+  function cutService({ sinceMs, log, ...service }: ObservedService): ObservedService {
+    return {
+      ...service,
+      sinceMs: sinceMs === null ? null : move(sinceMs),
+      log: log?.map(cutTemplate).filter(({ bursts }) => bursts.length > 0) ?? null,
+    }
   }
 
   const cutServices = { ...services, services: services.services.map(cutService) }
