@@ -24,11 +24,15 @@ interface Steps {
 /** Copies a runbook into a folder, with a hold before and after its steps or those of each case. */
 async function withLongHolds(file: string, folder: string, command: readonly string[]): Promise<string> {
   const runbook = parse(readFileSync(join(checkout, file), 'utf8')) as Steps & {
+    parameters?: object
     cases?: readonly Steps[] | typeof builtInCases
   }
   if (runbook.cases === builtInCases) {
     const topology = join(checkout, command[command.indexOf('--topology') + 1]!)
     runbook.cases = listDrillCases(await topologyFromOptions({ topology, set: [] }))
+    // Written cases must use each parameter, unlike the built-in ones.
+    const isUsed = ([name]: [string, unknown]): boolean => JSON.stringify(runbook.cases).includes(`\${${name}}`)
+    runbook.parameters = Object.fromEntries(Object.entries(runbook.parameters ?? {}).filter(isUsed))
   }
   for (const steps of runbook.cases ?? [runbook]) steps.method = [holds.before, ...steps.method!, holds.after]
   const copy = join(folder, basename(file))

@@ -149,7 +149,7 @@ function withTraffic(record: DrillRecord, { idle, loaded, after }: Traffic): Dri
     { caller: service, endsMs, flows: [] },
   ]
   const services = {
-    services: ['app', service].map((name) => ({ name, sinceMs: -1000, errors: [] })),
+    services: ['app', service].map((name) => ({ name, sinceMs: -1000, log: [] })),
     observed: { fromMs: idleMs, toMs: endsMs.at(-1)! },
   }
   const originNs = record.originNs - BigInt(idleMs * 1e6)
@@ -251,7 +251,7 @@ for (const [traffic, expected] of [
     const [clients, app, replica] = record.evidence.traffic!
     const toSource = { ...clients!.flows[0]!, callee: 'source' }
     const services = record.evidence.services!
-    const stores = ['cache', 'source'].map((name) => ({ name, product: 'redis', sinceMs: -1000, errors: [] }))
+    const stores = ['cache', 'source'].map((name) => ({ name, product: 'redis', sinceMs: -1000, log: [] }))
     const evidence = {
       ...record.evidence,
       services: { ...services, services: [services.services[0]!, ...stores] },

@@ -51,7 +51,7 @@ const standbyCalls = { outsideServices: { '10.0.1.9': 'feeds', '10.0.2.9': 'feed
 
 function journalOf(pattern: RegionPattern, { traffic = requests, appState = {} } = {}): Journal {
   const names = ['app', 'worker', 'db'].flatMap((name) => [name, `${name}-b`])
-  const services = names.map((name) => ({ name, sinceMs: -30_000, errors: [] }))
+  const services = names.map((name) => ({ name, sinceMs: -30_000, log: [] }))
   const input = {
     topology: {
       secondRegion: { pattern, replicated: ['db'] },

@@ -100,7 +100,8 @@ function boundariesOf(outage: Outage): readonly Boundary[] {
   }
   if (usedAtMs !== null) {
     const write = boundaryAt({
-      name: 'reconnection',
+      // An app that the failover has only just started has no connection to replace.
+      name: stackPhases.some(({ name }) => name === 'app start') ? 'app start' : 'reconnection',
       atMs: usedAtMs,
       service: 'clients',
       text: 'first write acknowledged',

@@ -1,6 +1,6 @@
 // Quotes the most frequent new errors of each service, whatever the fault was.
 import { faultSpans } from '#judge/measure/history/fault-spans.ts'
-import { isErrorLine, isStackFrame, mostFrequent, sameTraceRatio } from '#judge/measure/services/error-lines.ts'
+import { isErrorLine, isStackFrame, mostTelling, sameTraceRatio } from '#judge/measure/services/error-lines.ts'
 import type { AffectedService } from '#judge/measure/services/services.ts'
 import type { RepeatedLine } from '#judge/measure/services/new-lines.ts'
 import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
@@ -12,13 +12,11 @@ import { type Outage, pollLagMs } from './outage.ts'
 type Causes = Diagnosis['causes']
 
 const minRepeats = 3
-/** The limit on the causes of an outage, because the terminal shows all of them. */
-const maxOutageCauses = 2
 /** The limit on the errors of one service that has not recovered, if no cause is known. */
 const maxClues = 3
 
-function quote(topic: Causes[number]['topic'], evidence: Evidence, times: string): Causes[number] {
-  return { topic, summary: `A new error was logged ${times}`, evidence, setting: null, isSymptom: true }
+function quote(topic: Causes[number]['topic'], evidence: Evidence | null, summary: string): Causes[number] {
+  return { topic, summary, evidence, setting: null, isSymptom: true }
 }
 
 /**
@@ -60,12 +58,12 @@ export function rejectionCauses({ rejections }: Outage, known: Causes): Causes {
   }))
 }
 
-/** The errors in order of frequency. Lines that are about equally frequent count as one, like those of a stack trace. */
-function distinctErrors(errors: readonly RepeatedLine[]): readonly RepeatedLine[] {
-  const messages = errors.filter(({ text }) => !isStackFrame(text))
-  const first = mostFrequent(messages)
+/** The lines in order of importance. Lines that are about equally frequent count as one, like those of a stack trace. */
+function distinctLines(lines: readonly RepeatedLine[]): readonly RepeatedLine[] {
+  const first = mostTelling(lines)
   if (first === undefined) return []
-  return [first, ...distinctErrors(messages.filter(({ count }) => count < sameTraceRatio * first.count))]
+  const rarer = lines.filter(({ count, text }) => count < sameTraceRatio * first.count && !isStackFrame(text))
+  return [first, ...distinctLines(rarer.filter(({ isError }) => isError))]
 }
 
 /**
@@ -73,31 +71,27 @@ function distinctErrors(errors: readonly RepeatedLine[]): readonly RepeatedLine[
  * @param affected the services that had symptoms after this incident
  */
 export function serviceErrors(outage: Outage, known: Causes, affected: readonly AffectedService[]): Causes {
-  const { context, t0Ms, durationMs, hasEnded, newPrimary, failover } = outage
-  const lasting = affected.filter(({ state }) => state === 'failed' || state === 'lasting')
+  const { context, t0Ms, durationMs, newPrimary, failover } = outage
+  const lasting = affected.filter(({ state }) => state === 'failed' || state === 'lasting').flatMap(({ lines }) => lines)
+  const byService = Map.groupBy(lasting, ({ service }) => service)
   const limit = known.every(({ isSymptom }) => isSymptom) ? maxClues : 1
-  const causes = lasting
-    .flatMap(({ lines }) => distinctErrors(lines).slice(0, limit))
-    .map(({ service, text, firstMs, count }) => {
+  const causes = [...byService.values()]
+    .flatMap((lines) => distinctLines(lines).slice(0, limit))
+    .map(({ service, text, isError, firstMs, count }) => {
+      const noun = isError ? 'error' : 'line'
       const times = formatCount(count, 'time')
-      const isQuoted = isQuotedIn(known, { service, text })
-      const cause = quote('service', { atMs: firstMs - t0Ms, service, text }, times)
-      return isQuoted ? { ...cause, summary: `${service} logged that error ${times}`, evidence: null } : cause
+      if (isQuotedIn(known, { service, text })) return quote('service', null, `${service} logged that ${noun} ${times}`)
+      return quote('service', { atMs: firstMs - t0Ms, service, text }, `A new ${noun} was logged ${times}`)
     })
-  for (const { line, count, lastMs, isLate } of findErrors(outage)) {
-    if (lasting.some(({ name, lines }) => name === line.service && distinctErrors(lines).length > 0)) continue
-    const quoted = [...known, ...causes].flatMap(({ topic, evidence }) =>
-      topic !== 'logs' && evidence ? evidence : [],
-    )
+  for (const { line, count, isLate } of findErrors(outage).filter((error) => !byService.has(error.line.service))) {
+    const quoted = [...known, ...causes].filter(({ topic, evidence }) => topic !== 'logs' && evidence !== null)
     const isOnlyClue = quoted.length === 0 && newPrimary === null && failover === undefined && line.atMs < durationMs
-    const outlastsOutage = hasEnded && lastMs > durationMs + pollLagMs
-    const isDecisive = !outlastsOutage && ((isLate && !line.isMember) || (isOnlyClue && count >= minRepeats))
-    const hasRoom =
-      quoted.length < maxOutageCauses &&
-      quoted.every(({ service, text }) => service !== line.service && templateOf(text) !== line.template)
+    // The members of a cluster keep logging that they miss each other.
+    const isDecisive = (isLate && !line.isMember) || (isOnlyClue && count >= minRepeats)
+    const isRepeated = quoted.some(({ evidence }) => templateOf(evidence!.text) === line.template)
     const isSampled = context.record.logSources.some(({ service, omitted }) => service === line.service && omitted)
-    const times = `${isSampled ? 'at least ' : ''}${formatCount(count, 'time')}`
-    causes.push(quote(isDecisive && hasRoom ? 'outage' : 'logs', evidenceOf(line), times))
+    const summary = `A new error was logged ${isSampled ? 'at least ' : ''}${formatCount(count, 'time')}`
+    causes.push(quote(isDecisive && !isRepeated ? 'outage' : 'logs', evidenceOf(line), summary))
   }
   return causes
 }

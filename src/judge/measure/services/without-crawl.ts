@@ -51,7 +51,7 @@ export function withoutCrawl(evidence: Evidence): Evidence {
     return {
       ...service,
       sinceMs: sinceMs === null ? null : move(sinceMs),
-      log: log?.map(cutTemplate).filter(({ bursts }) => bursts.length > 0) ?? null,
+      log: log?.map(cutTemplate) ?? null,
     }
   }
 

@@ -88,12 +88,13 @@ function phasesOf({ topology }: Input, { isToRegionA, steps }: Move): readonly P
   })
 }
 
-/** Adds the time that the app needs to reconnect after the last step of a failover, which is part of the outage. */
+/** Adds the time that the app needs to start or to reconnect after the last step of a failover, which is part of the outage. */
 function withReconnection({ command, incident, steps }: Move, t0Ms: number): readonly TimedStep[] {
   const fromMs = steps.at(-1)!.toMs
   const toMs = (incident.firstAck?.doneMs ?? -Infinity) - t0Ms
   if (command !== 'failover' || toMs <= fromMs) return steps
-  return [...steps, { phase: 'reconnection', title: 'Wait until a write succeeds', kind: 'measured', fromMs, toMs }]
+  const phase = steps.some((step) => step.phase === 'app start') ? 'app start' : 'reconnection'
+  return [...steps, { phase, title: 'Wait until a write succeeds', kind: 'measured', fromMs, toMs }]
 }
 
 function measureMove({ record, operations, acks, missing }: Input, move: Move): RegionMove {
