@@ -14,7 +14,9 @@ import { entries, records } from './entries.ts'
 
 /** ROT13, which keeps equal words equal, as a translation would. */
 const rotate = (word: string): string =>
-  word.replaceAll(/[a-z]/gi, (letter) => String.fromCodePoint(letter.codePointAt(0)! + (/[a-m]/i.test(letter) ? 13 : -13)))
+  word.replaceAll(/[a-z]/gi, (letter) =>
+    String.fromCodePoint(letter.codePointAt(0)! + (/[a-m]/i.test(letter) ? 13 : -13)),
+  )
 
 /** Keeps the level and the name of its field, and the numbers and numbered names, which no language changes. */
 function toNonsense(line: string): string {

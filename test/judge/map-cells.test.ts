@@ -318,7 +318,10 @@ void test("a map quotes the app's error, or else the new error in its log", () =
     { text: 'ERROR routine', bursts: [1, faultMs + 1, faultMs + 2].map((atMs): [number, number] => [atMs, 1]) },
     { text: 'ERROR no cache', bursts: [[faultMs + 1, 1] as [number, number]] },
   ]
-  const services = { services: [{ name: 'app', sinceMs: 0, log: errors }], observed: { fromMs: 0, toMs: faultMs + 9000 } }
+  const services = {
+    services: [{ name: 'app', sinceMs: 0, log: errors }],
+    observed: { fromMs: 0, toMs: faultMs + 9000 },
+  }
   assert.match(summaryOf(withEvidence(record, { services })), /without cache, but app logged "ERROR no cache"/)
 })
 

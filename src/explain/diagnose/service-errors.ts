@@ -72,7 +72,9 @@ function distinctLines(lines: readonly RepeatedLine[]): readonly RepeatedLine[] 
  */
 export function serviceErrors(outage: Outage, known: Causes, affected: readonly AffectedService[]): Causes {
   const { context, t0Ms, durationMs, newPrimary, failover } = outage
-  const lasting = affected.filter(({ state }) => state === 'failed' || state === 'lasting').flatMap(({ lines }) => lines)
+  const lasting = affected
+    .filter(({ state }) => state === 'failed' || state === 'lasting')
+    .flatMap(({ lines }) => lines)
   const byService = Map.groupBy(lasting, ({ service }) => service)
   const limit = known.every(({ isSymptom }) => isSymptom) ? maxClues : 1
   const causes = [...byService.values()]

@@ -30,7 +30,9 @@ function keyOf({ text }: LogTemplate): string {
  * may be random, like an ID without digits.
  */
 function withKeys(log: readonly LogTemplate[]) {
-  const keyed = log.filter(({ bursts }) => bursts.length > 0).map((template) => ({ ...template, exact: keyOf(template) }))
+  const keyed = log
+    .filter(({ bursts }) => bursts.length > 0)
+    .map((template) => ({ ...template, exact: keyOf(template) }))
   const uses = keyed.flatMap(({ exact, bursts }) =>
     [...exact.matchAll(words)].map(([word]) => ({ word, fromMs: bursts[0]![0], toMs: bursts.at(-1)![0] })),
   )
