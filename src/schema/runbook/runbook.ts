@@ -305,7 +305,7 @@ export const objectives = z.strictObject({
   }),
   'service-recovery': someTime.optional().meta({
     description:
-      'Maximum time from the last heal until every service is free of new errors, and uses its dependencies again. After an emulated failover or a crash, the default is the limit of `app-recovery`. Otherwise it is that of `region-return`, except in a single region with an `rto`, where it is the longer of `rto` and `app-recovery`.',
+      'Maximum time from the last heal until every service has stopped logging new kinds of line, and uses its dependencies again. After an emulated failover or a crash, the default is the limit of `app-recovery`. Otherwise it is that of `region-return`, except in a single region with an `rto`, where it is the longer of `rto` and `app-recovery`.',
   }),
   'region-return': someTime.optional().meta({
     description:
