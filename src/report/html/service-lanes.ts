@@ -1,4 +1,5 @@
 // Builds a timeline lane for each relevant service, with its roles, its downtime and its errors.
+import { isErrorLine } from '#judge/measure/services/error-lines.ts'
 import { exitsOf } from '#judge/measure/history/exits.ts'
 import type { Evidence, RoleChange } from '#schema/journal/diagnosis.ts'
 import {
@@ -167,7 +168,8 @@ function lineTicks(input: ReportInput, own: Service): Bar[] {
   const { incidents, originNs = '0' } = input.journal
   const { secondsOf } = clockOf(input.journal)
   const tick = (kind: string, atS: number, text: string): Bar => ({ range: [atS, atS], kind, text: truncate(text, 80) })
-  const errors = (observationsOf(input, own)?.errors ?? [])
+  const errors = (observationsOf(input, own)?.log ?? [])
+    .filter(({ text }) => isErrorLine(text))
     .map(({ text, bursts }) => bursts.map(([atMs]) => tick('logged', secondsOf(originNs, atMs), text)))
     .filter((ticks) => ticks.every(({ range }) => range[0] >= 0))
     .flat()
