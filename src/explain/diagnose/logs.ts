@@ -30,7 +30,7 @@ export const evidenceOf = ({ atMs, service, text }: Evidence): Evidence => ({ at
 /** The first line of the most frequent kind; undefined if there are no lines. */
 export function mostFrequentOf(errors: readonly Line[]) {
   const kinds = [...Map.groupBy(errors, ({ template }) => template).values()]
-  return mostFrequent(kinds.map((alike) => ({ line: alike[0]!, count: alike.length })))
+  return mostFrequent(kinds.map((alike) => ({ line: alike[0]!, count: alike.length, lastMs: alike.at(-1)!.atMs })))
 }
 
 const countSeconds = (lines: readonly Evidence[]): number =>

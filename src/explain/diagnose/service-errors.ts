@@ -71,7 +71,7 @@ function distinctLines(lines: readonly RepeatedLine[]): readonly RepeatedLine[] 
  * @param affected the services that had symptoms after this incident
  */
 export function serviceErrors(outage: Outage, known: Causes, affected: readonly AffectedService[]): Causes {
-  const { context, t0Ms, durationMs, newPrimary, failover } = outage
+  const { context, t0Ms, durationMs, hasEnded, newPrimary, failover } = outage
   const lasting = affected
     .filter(({ state }) => state === 'failed' || state === 'lasting')
     .flatMap(({ lines }) => lines)
@@ -85,15 +85,18 @@ export function serviceErrors(outage: Outage, known: Causes, affected: readonly 
       if (isQuotedIn(known, { service, text })) return quote('service', null, `${service} logged that ${noun} ${times}`)
       return quote('service', { atMs: firstMs - t0Ms, service, text }, `A new ${noun} was logged ${times}`)
     })
-  for (const { line, count, isLate } of findErrors(outage).filter((error) => !byService.has(error.line.service))) {
+  for (const { line, count, lastMs, isLate } of findErrors(outage).filter(
+    (error) => !byService.has(error.line.service),
+  )) {
     const quoted = [...known, ...causes].filter(({ topic, evidence }) => topic !== 'logs' && evidence !== null)
     const isOnlyClue = quoted.length === 0 && newPrimary === null && failover === undefined && line.atMs < durationMs
+    const outlastsOutage = hasEnded && lastMs > durationMs + pollLagMs
     // The members of a cluster keep logging that they miss each other.
     const isDecisive = (isLate && !line.isMember) || (isOnlyClue && count >= minRepeats)
     const isRepeated = quoted.some(({ evidence }) => templateOf(evidence!.text) === line.template)
     const isSampled = context.record.logSources.some(({ service, omitted }) => service === line.service && omitted)
     const summary = `A new error was logged ${isSampled ? 'at least ' : ''}${formatCount(count, 'time')}`
-    causes.push(quote(isDecisive && !isRepeated ? 'outage' : 'logs', evidenceOf(line), summary))
+    causes.push(quote(isDecisive && !outlastsOutage && !isRepeated ? 'outage' : 'logs', evidenceOf(line), summary))
   }
   return causes
 }

@@ -1,6 +1,6 @@
 // Builds a timeline lane for each relevant service, with its roles, its downtime and its errors.
-import { isErrorLine } from '#judge/measure/services/error-lines.ts'
 import { exitsOf } from '#judge/measure/history/exits.ts'
+import { isErrorLine } from '#judge/measure/services/error-lines.ts'
 import type { Evidence, RoleChange } from '#schema/journal/diagnosis.ts'
 import {
   type FaultRecord,
