@@ -92,6 +92,7 @@ class ServiceMonitor {
         name: container.service,
         isMember: container.role === 'replica',
         product: container.product,
+        isAppOrProxy: container.isAppOrProxy,
         copyOf: container.copyOf,
         isLost: lostRegions.includes(container.site),
         isStopped: includesTarget(stopped, container),

@@ -17,6 +17,8 @@ const observedService = z.object({
   isMember: z.boolean().optional(),
   /** The kind of store or coordinator that its name, image or command suggests, such as `redis`. */
   product: z.string().optional(),
+  /** False for a store, and for a tool such as an exporter, whose polls are no work for anyone. */
+  isAppOrProxy: z.boolean().optional(),
   /** If other services run the same program, the first of them. Absent for that first service itself. */
   copyOf: z.string().optional(),
   /** Set if a permanent fault kept it down. */

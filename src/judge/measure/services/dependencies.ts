@@ -189,7 +189,8 @@ export class DependencyMap {
    */
   #workingAt(atMs: number): readonly string[] {
     const programOf = ({ name, product = name }: ObservedService): string => product
-    return this.#unreachable.flatMap((service) =>
+    const workers = this.#unreachable.filter(({ isAppOrProxy }) => isAppOrProxy !== false)
+    return workers.flatMap((service) =>
       [...this.#services.values()]
         .filter((callee) => programOf(callee) !== programOf(service))
         .filter(({ name }) => findRecurringUse(service, this.between([service.name], [name]), atMs) !== null)
