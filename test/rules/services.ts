@@ -121,7 +121,7 @@ const redis = { product: 'redis' }
 const polledQueue = killing('queue', application({ 'web>queue': () => 9 }, { queue: redis }))
 const scheduled = (...seconds: number[]) =>
   killing('queue', application({ 'cron>queue': atSeconds(...seconds) }, { queue: redis }))
-const accepting = (record: DrillRecord, dependency: string) =>
+const exempting = (record: DrillRecord, dependency: string) =>
   withTopology(record, { accept: { ...nothingAccepted, dependencies: [dependency] } })
 const withIdleMail = withFault(application({ 'mail>dns': never }), { target: 'db.us-east-1' })
 const [mailKill] = withFault(withIdleMail, { id: 'mail', target: 'mail.us-east-1' }).faults
@@ -351,7 +351,7 @@ export const serviceExamples: Examples = {
       withEvidence(healthy, { traffic: [{ caller: 'worker', endsMs: [], flows: [] }] }),
       'the traffic of worker',
     ),
-    sound('the dependency is exempt', accepting(stuck, 'worker -> db')),
+    sound('the dependency is exempt', exempting(stuck, 'worker -> db')),
     doesNotApply(
       'a worker gets no jobs',
       application({ 'worker>db': stops }, {}, { base: drill([['down', 10, 60]]) }),
@@ -372,13 +372,21 @@ export const serviceExamples: Examples = {
       'no request or recurring job used mail',
     ),
     isUnknown('the app only polls the target', polledQueue, 'or list "web -> queue" under accept.dependencies'),
-    passes('the topology accepts that', accepting(polledQueue, 'web -> queue'), 'met traffic'),
+    passes('the topology accepts that', exempting(polledQueue, 'web -> queue'), 'met traffic'),
     isUnknown(
       'it accepts only one of two callers',
-      accepting(killing('queue', application({ 'web>queue': () => 9, 'cron>queue': never })), 'web -> queue'),
+      exempting(killing('queue', application({ 'web>queue': () => 9, 'cron>queue': never })), 'web -> queue'),
       'or list "cron -> queue" under',
     ),
     passes('a job has used the target twice', scheduled(-3, 7), 'met traffic'),
+    isUnknown(
+      'only an exporter polls the target',
+      killing(
+        'queue',
+        application({ 'cron>queue': atSeconds(-3, 7) }, { queue: redis, cron: { isAppOrProxy: false } }),
+      ),
+      'no request or recurring job',
+    ),
     isUnknown('a job has used the target once', scheduled(7), 'hold until a job has run twice'),
     isUnknown('a job used the target only at startup', scheduled(-18, -17, -16, 31), 'no request or recurring job'),
     passes(

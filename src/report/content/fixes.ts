@@ -14,7 +14,6 @@ import type { Journal } from '#schema/journal/journal.ts'
 import { caseJournals } from './cases.ts'
 import type { Fact, Instructions } from './content.ts'
 import { diagnosesOf, hasFix } from './diagnosis.ts'
-import { fixesForState } from './state.ts'
 import { rootProblemsOf } from './statements.ts'
 
 export interface Fix {
@@ -227,6 +226,15 @@ function fixesForTeam({ exercise }: Journal): readonly Fix[] {
   return wasRepairedByHand
     ? [{ text: 'Service returned only after a repair by hand. Automate it with a health check, or add a replica.' }]
     : []
+}
+
+function fixesForState({ state }: Journal): readonly Fix[] {
+  if (!state?.block) return []
+  const text =
+    'Decide what becomes of each part. A copy or a replica below only rehearses one that production needs too.'
+  const where = 'into the topology file, and keep the other settings under these keys'
+  const code = { workaround: false, where, snippet: state.block, notes: [] }
+  return [{ text, instructions: { code, isPackaged: false, cautions: [], docs: [] } }]
 }
 
 /** Lists the fixes for lost or damaged data, and then those for outages and client libraries. */

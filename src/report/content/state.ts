@@ -3,7 +3,6 @@ import type { Journal } from '#schema/journal/journal.ts'
 import type { RuleStatus } from '#schema/journal/rules.ts'
 import type { PartState } from '#schema/journal/state.ts'
 import { type ReportTable, toSentence } from './content.ts'
-import type { Fix } from './fixes.ts'
 import type { Row } from './rows.ts'
 
 const statuses: Readonly<Record<PartState, RuleStatus>> = {
@@ -32,15 +31,6 @@ export function stateTable({ state }: Journal): ReportTable {
 export function openPartRows({ state }: Journal): readonly Row[] {
   const open = state?.rows.filter(({ isOpen }) => isOpen) ?? []
   return open.map((row) => ({ label: '', text: `${row.location} is ${row.state}: ${row.evidence}.` }))
-}
-
-export function fixesForState({ state }: Journal): readonly Fix[] {
-  if (!state?.block) return []
-  const text =
-    'Decide what becomes of each part. A copy or a replica below only rehearses one that production needs too.'
-  const where = 'into the topology file, and keep the other settings under these keys'
-  const code = { workaround: false, where, snippet: state.block, notes: [] }
-  return [{ text, instructions: { code, isPackaged: false, cautions: [], docs: [] } }]
 }
 
 export function brokenPagesTable({ state }: Journal): ReportTable {

@@ -10,7 +10,7 @@ import { isWithinPath } from '#util/paths.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
-import { edgesOf } from '../services/dependencies.ts'
+import { edgesOf } from '#judge/measure/services/dependencies.ts'
 
 export interface Assessment {
   /** A part is `incidental` if its loss counts only with further evidence, such as a broken page. */

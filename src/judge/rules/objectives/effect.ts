@@ -50,11 +50,6 @@ function describe(result: EffectResult, withinMs: number): string {
   return parts.join('; ')
 }
 
-function describeQueues({ moves }: Drill): string {
-  const stores = new Set(moves.flatMap(({ jobHolders }) => jobHolders.map(({ service }) => service)))
-  return stores.size === 0 ? '' : `; their queue is probably in ${[...stores].join(' or ')}, which stayed behind`
-}
-
 /**
  * The kills whose only targets were busy workers. No request waits for a worker, so only the workload's `effect` can
  * show the damage. Kills that change a service's address are excluded, because they test its callers.
@@ -197,7 +192,7 @@ export const effect: Rule = {
     if (effects === undefined) return notRecorded()
     const { expected, late, undecided, skipped, repeated, doubt, backlog } = effects
     if (expected === 0) return unknown('no acknowledged write remained')
-    const reason = describe(effects, stack.effect.withinMs) + describeQueues(drill)
+    const reason = describe(effects, stack.effect.withinMs)
     const defects = defectsOf(effects)
     if (skipped > effects.timedOut.length || repeated?.length) return { ...fail(reason), defects }
     const misses = late.map(({ write, absentMs, dueMs }): Miss => ({
