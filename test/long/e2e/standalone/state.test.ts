@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RealApp } from '#test/rigs/real-app.ts'
+import { saveWagtailPage } from '#test/rigs/visits.ts'
 
 const locationsOf = (app: RealApp, state: string): string[] =>
   app.latestJournal().state!.rows.flatMap((row) => (row.state === state ? row.location : []))
@@ -17,4 +18,18 @@ void test('Gitea loses its repositories and its stores, and passes with the prin
   await app.firedrill(0, 'run', 'region-loss')
   for (const location of ['db', 'gitea:/home/git/data'])
     assert.ok(locationsOf(app, 'verified').includes(location), location)
+})
+
+void test("Wagtail's volume of media is unverified until the printed block copies it", async (context) => {
+  const app = new RealApp(context, 'wagtail')
+  const compose = app.read('compose.yaml').replace('    build: .\n', "    build: .\n    volumes: ['media:/srv/media']\n")
+  app.write('compose.yaml', `${compose}volumes:\n  media:\n`)
+  await app.firedrill(0, 'init')
+  app.set('setup', app.example.setup)
+  await app.record(saveWagtailPage)
+  const output = await app.firedrill([1, 2], 'run', 'region-loss')
+  assert.deepEqual(locationsOf(app, 'unverified'), ['wagtail:/srv/media'])
+
+  app.paste(output)
+  await app.firedrill(0, 'run', 'region-loss')
 })
