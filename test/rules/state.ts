@@ -70,7 +70,9 @@ const withoutValue = page(factsOf(layout))
 function repairedLater(record: DrillRecord): DrillRecord {
   const [first] = record.evidence.appState!.comparisons
   const pages = first!.pages.map((broken) => ({ ...broken, after: working }))
-  return withEvidence(record, { appState: { comparisons: [first!, { ...first!, pages }] } })
+  return withEvidence(record, {
+    appState: { comparisons: [first!, { ...first!, command: 'failback', isServing: true, pages }] },
+  })
 }
 function afterDropping(isUnlinked: boolean, ...responses: readonly PageFacts[]): DrillRecord {
   const droppedPages = [{ name: '/1', responses, isUnlinked }]
@@ -121,6 +123,11 @@ export const stateExamples: Examples = {
       'a comparison that failed',
       withEvidence(good, { appState: { comparisons: [], error: 'no reply' } }),
       'could not be compared: no reply',
+    ),
+    isUnknown(
+      'a failover that was compared only during an outage',
+      withStep(repairedLater(compared([], [], { command: 'failover', isServing: false })), 2, { action: 'failover' }),
+      'not compared after the failover',
     ),
     isUnknown(
       'a failover that was not compared',

@@ -89,7 +89,9 @@ function findProblems({ moves, context: { record } }: Drill): readonly Outcome[]
     outcomes.find((outcome) => outcome?.status === 'fail') ?? outcomes.find(Boolean) ?? judgeCrawl(droppedPages)
   if (first) return [first]
   if (error !== undefined) return [unknown(`the pages could not be compared: ${error}`)]
-  const isCompared = (kind: string): boolean => moves.some(({ command }) => command === kind)
+  // The rules about outages judge an app that does not work at the end.
+  const compared = moves.filter((move) => move.isConclusive || move === moves.at(-1))
+  const isCompared = (kind: string): boolean => compared.some(({ command }) => command === kind)
   const unchecked = steps.find(({ action, failed }) => action !== null && failed === null && !isCompared(action))
   if (unchecked === undefined || interruption !== null) return []
   return [unknown(`the pages were not compared after the ${unchecked.action}; add "wait-for: { event: steady }" to it`)]

@@ -89,7 +89,7 @@ function assessStore({ service, holder, successor }: StateItem, record: DrillRec
 }
 
 function describeFiles(count: number, { total, isPartial }: FileCounts): string {
-  return isPartial ? `${count} of its newest ${total} files` : `${count} of ${formatCount(total, 'file')}`
+  return `${count.toLocaleString('en-US')} of ${isPartial ? 'its newest ' : ''}${formatCount(total, 'file')}`
 }
 
 function describeLoss({ path, examples, successor }: StateItem, files: FileCounts): string {

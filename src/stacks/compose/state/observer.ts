@@ -67,6 +67,8 @@ class StateObservation implements Observation {
   #triedPaths: readonly string[] = []
   /** The containers that serve, with their files. Undefined until the first fault is due. */
   #holders: Holders | undefined
+  /** The number of comparisons with former holders. */
+  #earlierComparisons = 0
   #comparedChanges = 0
   #collectedMs: number | undefined
   #isCutShort = false
@@ -102,7 +104,8 @@ class StateObservation implements Observation {
     const isNextFault = fault !== undefined && record.faults.every(({ healedNs, background }) => healedNs ?? background)
     return this.#attempt(async () => {
       if (this.#holders === undefined) return this.#prepareMove(record)
-      const area = this.#findServedArea(record)
+      // A planned move ends the chance to observe the previous one, even if the latest requests have failed.
+      const area = this.#findServedArea(record) ?? (isPlannedMove ? this.#reachableAreas(record)[0] : undefined)
       if (area === undefined || !(isPlannedMove || isNextFault)) return
       await this.#compare(record, area)
       // Only a planned move gets a new write, because an unplanned one may lose such a recent write.
@@ -159,12 +162,12 @@ class StateObservation implements Observation {
 
   #siteIn(area: Area): Site {
     const { runbook, signal } = this.#scope
-    const { requests = [], accept } = this.#world.topology
+    const { requests = [] } = this.#world.topology
     return {
       browse: browserOf(this.#world, area, runbook.load.timeout, signal),
       concurrency: concurrencyOf(runbook),
       requests: requests.map(({ name }) => name),
-      ignored: (accept?.pages ?? []).map((pattern) => new RegExp(pattern)),
+      ignored: (runbook.topology.accept?.pages ?? []).map((pattern) => new RegExp(pattern)),
       redact: this.#redact,
     }
   }
@@ -200,6 +203,7 @@ class StateObservation implements Observation {
       ...this.#reachableAreas(record).map(keepLogin),
     ])
     this.#holders = holders
+    this.#earlierComparisons = this.#comparisons.length
     this.#comparedChanges = countChanges(record)
   }
 
@@ -212,7 +216,7 @@ class StateObservation implements Observation {
     // fix.
     const items = await compareHolders(world, record, this.#holders, this.#scope.signal)
     // If the app was not serving at the previous comparison, this one covers the same move and replaces it.
-    if (this.#comparisons.at(-1)?.isServing === false) this.#comparisons.pop()
+    if (this.#comparisons.slice(this.#earlierComparisons).at(-1)?.isServing === false) this.#comparisons.pop()
     this.#comparisons.push({
       command: record.steps.findLast(({ action }) => action !== null)?.command?.kind,
       isServing,
