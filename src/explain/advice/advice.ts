@@ -71,11 +71,12 @@ function findUsers(record: DrillRecord, { service, store }: Client, library: Cli
 
 /** Whether the jobs of these services are in this store, and not in another of its kind. Null if that is unknown. */
 function holdsJobs(record: DrillRecord, store: string, users: readonly string[]): boolean | null {
-  const { subscribers: lists = [], traffic = [] } = record.evidence
+  const { subscribers: lists = [] } = record.evidence
   const dependency = record.runbook.topology.dependencies?.find(({ service }) => service === store)
   if (users.length === 0 || dependency?.isOptional) return false
   const isAlike = (name: string): boolean => name !== store && productOf(record, name) === productOf(record, store)
-  const hasOther = (user: string) => edgesOf(traffic).some(({ caller, callee }) => caller === user && isAlike(callee))
+  const hasOther = (user: string) =>
+    edgesOf(record.evidence).some(({ caller, callee }) => caller === user && isAlike(callee))
   if (!users.every(hasOther)) return true
   const consumed = lists.filter(({ subscribers }) =>
     subscribers.some(({ service, kind }) => users.includes(service) && kind === 'blocking consumer'),

@@ -42,14 +42,14 @@ function hasFailedIn(journal: Journal, rule: string, fault: FaultRecord): boolea
 
 /** The user's services that sent anything to the store. */
 export function callersOf({ evidence }: DrillRecord, store: string): readonly string[] {
-  const edges = edgesOf(evidence.traffic ?? []).filter(({ callee }) => callee === store)
+  const edges = edgesOf(evidence).filter(({ callee }) => callee === store)
   return [...new Set(edges.map(({ caller }) => caller))].filter((caller) => ![loadClients, store].includes(caller))
 }
 
 /** The callers of a store that handle requests. A worker also calls the store, but fails no request. */
 function requestHandlers(record: DrillRecord, store: string): readonly string[] {
   const callers = callersOf(record, store)
-  const edges = edgesOf(record.evidence.traffic ?? [])
+  const edges = edgesOf(record.evidence)
   const handlers = callers.filter((service) => edges.some(({ callee }) => callee === service))
   return handlers.length > 0 ? handlers : callers
 }
@@ -174,7 +174,7 @@ function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly
  * included, because any of them may hold its jobs.
  */
 function findBlamedClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
-  const edges = edgesOf(record.evidence.traffic ?? []).filter(({ callee }) => productOf(record, callee) !== undefined)
+  const edges = edgesOf(record.evidence).filter(({ callee }) => productOf(record, callee) !== undefined)
   return blamesOf(journal).flatMap(({ symptom, services, store }) =>
     services.flatMap((service) => {
       const stores =
@@ -203,7 +203,7 @@ function findWaitingCallers(record: DrillRecord, journal: Journal, fault: FaultR
   if (!hasHung && !['effect', 'service-recovery'].some((rule) => hasFailed(journal, rule))) return []
   // Count only the connections since the fault, because the recorded traffic includes earlier cases.
   const sinceFault = { fromMs: sinceMs(originNs, fault.firstNs), toMs: Infinity }
-  const calls = edgesOf(evidence.traffic ?? [])
+  const calls = edgesOf(evidence)
     .filter(({ callee }) => callee === store || callee.startsWith(hangingPrefix))
     .filter((edge) => totalOf([edge], 'connections', sinceFault) > 0)
   return targets.flatMap(({ service }): FailedClient | [] => {

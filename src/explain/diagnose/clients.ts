@@ -44,9 +44,7 @@ export function madeNoAttempt(
   const backMs = sinceMs(record.originNs, fault.availableNs)
   // A client may connect before firedrill has verified the return.
   const span = { fromMs: backMs - intervalMs, toMs: backMs + poolLimitMs(record.runbook) }
-  const edges = edgesOf(record.evidence.traffic ?? []).filter(
-    ({ caller, callee }) => caller === name && callee === store,
-  )
+  const edges = edgesOf(record.evidence).filter(({ caller, callee }) => caller === name && callee === store)
   const later = { ...span, fromMs: backMs + intervalMs }
   return totalOf(edges, 'connections', span) + totalOf(edges, 'replies', later) === 0
 }

@@ -124,7 +124,7 @@ export function coldCache(outage: Outage): readonly Cause[] {
     .filter((operation) => !operation.shed && isBadOperation(operation, context.thresholds.p99Ms))
     .filter(({ intendedMs }) => isWithin(intendedMs, late))
   const slow = bad.filter(({ sentMs, doneMs }) => doneMs - sentMs > policy.minInterruptionMs)
-  const edges = edgesOf(context.record.evidence.traffic ?? []).filter(({ caller }) => caller !== loadClients)
+  const edges = edgesOf(context.record.evidence).filter(({ caller }) => caller !== loadClients)
   const users = edges.filter((edge) => edge.callee === cache && totalOf([edge], 'replies', late) > 0)
   const origins = edges.filter((edge) => edge.callee !== cache && users.some(({ caller }) => caller === edge.caller))
   if (origins.length === 0 || 2 * slow.length <= bad.length) return []

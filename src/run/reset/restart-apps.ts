@@ -92,7 +92,7 @@ export async function restartAffectedServices(
   )
   // After a reconnect, successful requests have shown that every service which receives calls works again. That does
   // not cover workers, which receive no calls.
-  const proven = hasReconnected ? edgesOf(evidence.traffic ?? []).map(({ callee }) => callee) : []
+  const proven = hasReconnected ? edgesOf(evidence).map(({ callee }) => callee) : []
   const services = monitoredServicesOf(context.world.topology).filter(
     ({ service, isApp }) => names.includes(service) && !(isApp && haveAppsRestarted) && !proven.includes(service),
   )

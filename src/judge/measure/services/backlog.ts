@@ -19,7 +19,7 @@ function keepsUsingStore({ originNs, load, evidence }: DrillRecord, fault: Fault
       readingsOf([edge], 'replies', period).map(({ count }) => count),
       0.5,
     ) ?? 0
-  const used = edgesOf(evidence.traffic ?? []).filter(
+  const used = edgesOf(evidence).filter(
     (edge) => hasTarget(fault, edge.callee) && edge.caller !== loadClients && rateOf(edge, before) > 0,
   )
   return (

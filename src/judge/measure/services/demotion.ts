@@ -13,7 +13,7 @@ export function isRefusedWrite({ kind, shed, outcome, sentMs, doneMs }: ClientOp
 }
 
 function edgesToStore({ evidence }: DrillRecord, fault: FaultRecord): readonly Edge[] {
-  const edges = edgesOf(evidence.traffic ?? [])
+  const edges = edgesOf(evidence)
   return edges.filter(({ caller, callee }) => caller !== loadClients && hasTarget(fault, callee))
 }
 

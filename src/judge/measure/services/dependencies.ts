@@ -17,8 +17,9 @@ export interface Edge extends Flow, Pick<CallerTraffic, 'caller' | 'endsMs'> {}
 
 export const intervalMs = 1000
 
-export function edgesOf(traffic: readonly CallerTraffic[]): readonly Edge[] {
-  return traffic.flatMap(({ flows, ...own }) => flows.map((flow) => ({ ...own, ...flow })))
+/** Empty if no traffic was counted. */
+export function edgesOf({ traffic }: { readonly traffic?: readonly CallerTraffic[] | undefined }): readonly Edge[] {
+  return (traffic ?? []).flatMap(({ flows, ...own }) => flows.map((flow) => ({ ...own, ...flow })))
 }
 
 /** Adds up the intervals that end within the span. The edges must come from one pod. */
@@ -91,7 +92,7 @@ export class DependencyMap {
 
   constructor(services: readonly ObservedService[], traffic: readonly CallerTraffic[]) {
     this.#services = new Map(services.map((service) => [service.name, service]))
-    this.edges = edgesOf(traffic)
+    this.edges = edgesOf({ traffic })
   }
 
   between(callers: readonly string[], callees: readonly string[]): readonly Edge[] {

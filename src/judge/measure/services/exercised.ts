@@ -61,8 +61,8 @@ export function isExercised(record: ServiceRecord, name: string): boolean | null
 }
 
 /** The entries of `accept.dependencies` that cover all traffic to a service. */
-function dependenciesOn({ evidence: { traffic = [] } }: ServiceRecord, name: string): readonly string[] {
-  const edges = edgesOf(traffic).filter(({ caller, callee }) => callee === name && caller !== loadClients)
+function dependenciesOn({ evidence }: ServiceRecord, name: string): readonly string[] {
+  const edges = edgesOf(evidence).filter(({ caller, callee }) => callee === name && caller !== loadClients)
   return [...new Set(edges.map(({ caller }) => `${caller} -> ${name}`))]
 }
 
@@ -83,9 +83,7 @@ export function describeUnused(record: ServiceRecord, names: readonly string[]):
 /** The services through which the load reaches a store. */
 export function findUsersOf(record: ServiceRecord, store: string): readonly string[] {
   const idle = findUnexercised(record) ?? [store]
-  const callers = edgesOf(record.evidence.traffic ?? []).flatMap(({ caller, callee }) =>
-    callee === store ? caller : [],
-  )
+  const callers = edgesOf(record.evidence).flatMap(({ caller, callee }) => (callee === store ? caller : []))
   return idle.includes(store)
     ? []
     : [...new Set(callers)].filter((name) => name !== loadClients && !idle.includes(name))
@@ -108,7 +106,7 @@ export function findUnused(record: ServiceRecord): readonly string[] | null {
   const idle = findUnexercised(record)
   if (idle === null) return null
   const { services } = record.evidence.services!
-  const edges = edgesOf(record.evidence.traffic ?? [])
+  const edges = edgesOf(record.evidence)
   const programOf = (name: string): string => services.find((service) => service.name === name)?.copyOf ?? name
   const busy = edges.filter(({ callee }) => !idle.includes(callee))
   const isSpareBackend = (name: string): boolean =>

@@ -82,7 +82,7 @@ function usesInFreshWorld(
   const callers = freshWorld?.traffic.filter(({ caller }) => use.callers.includes(caller)) ?? []
   if (callers.length === 0 || callers.some(({ endsMs }) => endsMs.length === 0)) return undefined
   const { observed } = freshWorld!
-  const timesMs = edgesOf(callers)
+  const timesMs = edgesOf({ traffic: callers })
     .flatMap((edge) => (use.callees.includes(edge.callee) ? readingsOf([edge], use.counter, observed) : []))
     .flatMap(({ count, endMs }) => (count > use.residual ? endMs : []))
   return [observed.fromMs, ...timesMs.toSorted(ascending), observed.toMs]

@@ -43,7 +43,7 @@ function isAccepted({ kind, service, path }: StateItem, { accept }: Topology): b
 
 /** The services that have got an answer from a container. */
 function findCallers({ evidence }: DrillRecord, holder: string): readonly string[] {
-  const callers = edgesOf(evidence.traffic ?? [])
+  const callers = edgesOf(evidence)
     .filter(({ caller, callee, replies }) => callee === holder && caller !== loadClients && replies.some(Boolean))
     .map(({ caller }) => caller)
   return [...new Set(callers)]
