@@ -4,7 +4,7 @@ import { exitsDuring } from '#judge/measure/history/exits.ts'
 import { faultSpans } from '#judge/measure/history/fault-spans.ts'
 import { hasTimedOut, toClientOperation } from '#judge/measure/history/operations.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
-import { edgesOf, totalOf } from '#judge/measure/services/dependencies.ts'
+import { callersIn, edgesOf, totalOf } from '#judge/measure/services/dependencies.ts'
 import { isAboutBrokenConnection } from '#judge/measure/services/error-lines.ts'
 import { type AffectedService, clientsBehindError, findAffectedServices } from '#judge/measure/services/services.ts'
 import type { Symptom } from '#schema/journal/client-library.ts'
@@ -14,7 +14,6 @@ import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
 import { effectColumn, isThirdParty, type MapRow } from '#schema/journal/map.ts'
 import { resultOf, wasViolated } from '#schema/journal/rules.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { loadClients } from '#schema/record/traffic.ts'
 import { hangingPrefix } from '#schema/world/third-parties.ts'
 import { filterProbePort } from '#schema/world/wan.ts'
 import { connectionsOf } from '#judge/measure/services/pools.ts'
@@ -42,8 +41,7 @@ function hasFailedIn(journal: Journal, rule: string, fault: FaultRecord): boolea
 
 /** The user's services that sent anything to the store. */
 export function callersOf({ evidence }: DrillRecord, store: string): readonly string[] {
-  const edges = edgesOf(evidence).filter(({ callee }) => callee === store)
-  return [...new Set(edges.map(({ caller }) => caller))].filter((caller) => ![loadClients, store].includes(caller))
+  return callersIn(edgesOf(evidence), store).filter((caller) => caller !== store)
 }
 
 /** The callers of a store that handle requests. A worker also calls the store, but fails no request. */

@@ -22,6 +22,12 @@ export function edgesOf({ traffic }: { readonly traffic?: readonly CallerTraffic
   return (traffic ?? []).flatMap(({ flows, ...own }) => flows.map((flow) => ({ ...own, ...flow })))
 }
 
+/** The services that call another one, without the load clients. */
+export function callersIn(edges: readonly Edge[], name: string): readonly string[] {
+  const calls = edges.filter(({ caller, callee }) => callee === name && caller !== loadClients)
+  return [...new Set(calls.map(({ caller }) => caller))]
+}
+
 /** Adds up the intervals that end within the span. The edges must come from one pod. */
 export function readingsOf(edges: readonly Edge[], counter: TrafficCounter, span: Span): readonly Reading[] {
   const endsMs = edges[0]?.endsMs ?? []

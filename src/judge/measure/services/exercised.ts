@@ -1,7 +1,7 @@
 // Finds the services that are in use, and so the faults that have tested something.
 import { loadClients } from '#schema/record/traffic.ts'
 import { twinOf } from '#schema/topology/second-region.ts'
-import { DependencyMap, edgesOf } from './dependencies.ts'
+import { callersIn, DependencyMap, edgesOf } from './dependencies.ts'
 import { disturbanceOf, type ServiceRecord } from './symptom.ts'
 
 /**
@@ -62,8 +62,7 @@ export function isExercised(record: ServiceRecord, name: string): boolean | null
 
 /** The entries of `accept.dependencies` that cover all traffic to a service. */
 function dependenciesOn({ evidence }: ServiceRecord, name: string): readonly string[] {
-  const edges = edgesOf(evidence).filter(({ caller, callee }) => callee === name && caller !== loadClients)
-  return [...new Set(edges.map(({ caller }) => `${caller} -> ${name}`))]
+  return callersIn(edgesOf(evidence), name).map((caller) => `${caller} -> ${name}`)
 }
 
 /**
@@ -83,10 +82,8 @@ export function describeUnused(record: ServiceRecord, names: readonly string[]):
 /** The services through which the load reaches a store. */
 export function findUsersOf(record: ServiceRecord, store: string): readonly string[] {
   const idle = findUnexercised(record) ?? [store]
-  const callers = edgesOf(record.evidence).flatMap(({ caller, callee }) => (callee === store ? caller : []))
-  return idle.includes(store)
-    ? []
-    : [...new Set(callers)].filter((name) => name !== loadClients && !idle.includes(name))
+  if (idle.includes(store)) return []
+  return callersIn(edgesOf(record.evidence), store).filter((name) => !idle.includes(name))
 }
 
 /** The workers that the load or their own schedule kept busy. */

@@ -2,7 +2,6 @@
 import { hasTarget } from '#schema/journal/journal.ts'
 import type { PartState } from '#schema/journal/state.ts'
 import { type FileCounts, type StateItem } from '#schema/record/app-state.ts'
-import { loadClients } from '#schema/record/traffic.ts'
 import { acceptedPathsOf } from '#schema/topology/accept.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { formatCount, formatList } from '#schema/values.ts'
@@ -10,7 +9,7 @@ import { isWithinPath } from '#util/paths.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
-import { edgesOf } from '#judge/measure/services/dependencies.ts'
+import { callersIn, edgesOf } from '#judge/measure/services/dependencies.ts'
 
 export interface Assessment {
   /** A part is `incidental` if its loss counts only with further evidence, such as a broken page. */
@@ -43,10 +42,8 @@ function isAccepted({ kind, service, path }: StateItem, { accept }: Topology): b
 
 /** The services that have got an answer from a container. */
 function findCallers({ evidence }: DrillRecord, holder: string): readonly string[] {
-  const callers = edgesOf(evidence)
-    .filter(({ caller, callee, replies }) => callee === holder && caller !== loadClients && replies.some(Boolean))
-    .map(({ caller }) => caller)
-  return [...new Set(callers)]
+  const answered = edgesOf(evidence).filter(({ replies }) => replies.some(Boolean))
+  return callersIn(answered, holder)
 }
 
 /** Whether a generated region has a twin of this service, which has stopped. No topology can accept that. */
