@@ -5,7 +5,7 @@ import type { Journal } from '#schema/journal/journal.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import type { Sample } from '#schema/record/sample.ts'
 import type { TimelineEvent } from '#schema/record/timeline.ts'
-import { nameOfWrite } from '#judge/measure/history/operations.ts'
+import { isAcked, nameOfWrite } from '#judge/measure/history/operations.ts'
 import type { IntegrityResult } from '#record/drill-manifest.ts'
 import { belongsTo } from '#schema/topology/data-set.ts'
 import type { ReportTable } from './content/content.ts'
@@ -55,7 +55,7 @@ export async function reportInput({ operations, ...data }: RawReport): Promise<R
   for await (const operation of operations) {
     if (!isOwn(operation)) continue
     if (!operation.probe) tally.add(operation)
-    if (operation.kind !== 'write' || operation.outcome !== 'ok') continue
+    if (!isAcked(operation)) continue
     for (const name of [operation.id, nameOfWrite(operation)])
       if (name !== null && lostKeys.has(name)) lostWrites.set(name, operation)
   }

@@ -7,6 +7,7 @@ import { allLeaves } from '#schema/runbook/runbook-steps.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { findAcceptedCrashes } from '../measure/history/accepted-loss.ts'
 import { type History, talliesOf } from '../measure/history/history.ts'
+import { isAcked } from '../measure/history/operations.ts'
 import { restoreSteps } from '../measure/incidents/causes.ts'
 import type { Drill } from '../measure/measure.ts'
 import { findReusedIds, mayBePerLogin } from '../measure/metrics/reused-ids.ts'
@@ -91,7 +92,7 @@ const standbysComplete: Rule = {
   judge({ context: { record } }) {
     const { primary, standbyLacks = {} } = record.finalReads
     const kept = [...(record.markers ?? []), ...record.operations].filter(
-      ({ kind, outcome, key }) => kind === 'write' && outcome === 'ok' && primary?.keys.has(key),
+      (operation) => isAcked(operation) && primary?.keys.has(operation.key),
     )
     const gaps = Object.entries(standbyLacks).flatMap(([standby, keys]) => {
       const lacked = new Set(keys)

@@ -1,5 +1,6 @@
 // Detects that a name has moved to a second primary while the load's connections still write to the first one.
 import { z } from 'zod'
+import { isAcked } from '#judge/measure/history/operations.ts'
 import { type NewConnection, newConnection, newConnectionTimeoutMs, secondPrimary } from '#schema/load/external-data.ts'
 import { localClient } from '#schema/topology/external.ts'
 import type { Operation } from '#schema/load/operation.ts'
@@ -83,7 +84,7 @@ export class MovedName {
     await this.#collector.catchUp()
     return this.#collector.loads[0]
       .endedSince(ns)
-      .filter(({ kind, outcome, type, node }) => kind === 'write' && outcome === 'ok' && type === undefined && node)
+      .filter((operation) => isAcked(operation) && operation.type === undefined && operation.node)
       .filter(({ intendedNs }) => BigInt(intendedNs) > ns)
   }
 }

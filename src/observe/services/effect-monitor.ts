@@ -1,4 +1,5 @@
 // Looks up the effect of each acknowledged write until it appears, and waits for the backlog after the load.
+import { isAcked } from '#judge/measure/history/operations.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import type { Observation } from '#plugins/observer.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
@@ -149,9 +150,7 @@ export class EffectMonitor implements Disposable, Observation {
   }
 
   #pending(operations: readonly Operation[] = this.#source.load.operations): readonly Operation[] {
-    return operations.filter(
-      ({ kind, outcome, key }) => kind === 'write' && outcome === 'ok' && !this.#byKey.get(key)?.count,
-    )
+    return operations.filter((operation) => isAcked(operation) && !this.#byKey.get(operation.key)?.count)
   }
 
   #updateAwaited(): readonly Operation[] {

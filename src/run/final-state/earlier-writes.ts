@@ -1,5 +1,6 @@
 // Chooses the writes of a finished case that the next case looks up again, because its fault could lose older data too.
 import { canLoseWrites } from '#judge/measure/history/accepted-loss.ts'
+import { isAcked } from '#judge/measure/history/operations.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { stackOf } from '#plugins/registry.ts'
 import type { Operation } from '#schema/load/operation.ts'
@@ -23,9 +24,7 @@ export function sampleSurvivors(record: DrillRecord): readonly Operation[] {
   const isSafe = ({ intendedNs }: Operation): boolean =>
     lossy === undefined || BigInt(intendedNs) > BigInt(lossy.lastNs)
   const sample = (writes: readonly Operation[]): readonly Operation[] => {
-    const found = writes
-      .filter(isSafe)
-      .filter(({ kind, outcome, key }) => kind === 'write' && outcome === 'ok' && intact?.has(key))
+    const found = writes.filter(isSafe).filter((operation) => isAcked(operation) && intact?.has(operation.key))
     const stride = Math.ceil(found.length / (sampleSize / 2))
     return found.filter((_write, index) => (found.length - 1 - index) % stride === 0)
   }

@@ -1,4 +1,5 @@
 // Waits until the consumers of the `queue` workload have drained the backlog, and reads what they processed.
+import { isAcked } from '#judge/measure/history/operations.ts'
 import { deliveries, type FinalDeliveries } from '#schema/journal/delivery.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import { messageOf } from '#util/errors.ts'
@@ -27,9 +28,7 @@ export async function readFinalDeliveries(
   operations: readonly Operation[],
   withinMs: number,
 ): Promise<FinalDeliveries> {
-  const acked = new Set(
-    operations.flatMap(({ kind, outcome, key }) => (kind === 'write' && outcome === 'ok' ? key : [])),
-  )
+  const acked = new Set(operations.flatMap((operation) => (isAcked(operation) ? operation.key : [])))
   const written = new Set(operations.map(({ key }) => key))
   const result: FinalDeliveries = { entries: [], end: 0, polls: [], doubt: null }
   let quiet = 0

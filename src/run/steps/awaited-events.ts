@@ -1,5 +1,5 @@
 // Evaluates the events of `wait-for` steps across all data sets.
-import { toClientOperation } from '#judge/measure/history/operations.ts'
+import { isAcked, toClientOperation } from '#judge/measure/history/operations.ts'
 import { findOnsetMs } from '#judge/measure/incidents/onset.ts'
 import { policy } from '#judge/policy.ts'
 import { describeStack, loadTargetOf, readProblems, stackOfWorld, waitLimitMs } from '#plugins/registry.ts'
@@ -225,12 +225,12 @@ export class AwaitedEvents {
 
   async #missingAck(sinceNs: bigint): Unmet {
     await this.#collector.catchUp()
-    const isAcked = this.#collector.loads.every((load) => {
+    const hasNewAck = this.#collector.loads.every((load) => {
       const areas = this.#counted(load.runbook.load.from, sinceNs)
-      const acks = load.endedSince(sinceNs).filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
+      const acks = load.endedSince(sinceNs).filter(isAcked)
       return acks.some(({ area, sentNs }) => areas.includes(area) && sentNs !== null && BigInt(sentNs) > sinceNs)
     })
-    return isAcked ? [] : ['no new write has been acked']
+    return hasNewAck ? [] : ['no new write has been acked']
   }
 }
 

@@ -1,6 +1,6 @@
 // Live status of a running step, for display only.
+import { isAcked } from '#judge/measure/history/operations.ts'
 import type { WorldClock } from '#observe/world-clock.ts'
-import type { Operation } from '#schema/load/operation.ts'
 import type { SingleStep } from '#schema/runbook/runbook.ts'
 import type { DataSetLoad } from '#observe/requests/data-set-load.ts'
 import type { StepStatus } from '#plugins/progress.ts'
@@ -49,13 +49,11 @@ export function trackStepStatus(
   }
 }
 
-const isAck = ({ kind, outcome }: Operation): boolean => kind === 'write' && outcome === 'ok'
-
 /** The time of the latest ack. Areas are fetched separately, so the last write in the list may not be the latest. */
 function lastAckNs(source: StatusSource): bigint {
-  const listedNs = BigInt(source.operations.findLast(isAck)?.doneNs ?? source.fromNs)
+  const listedNs = BigInt(source.operations.findLast(isAcked)?.doneNs ?? source.fromNs)
   return source
     .endedSince(listedNs)
-    .filter(isAck)
+    .filter(isAcked)
     .reduce((latest, { doneNs }) => (BigInt(doneNs) > latest ? BigInt(doneNs) : latest), listedNs)
 }

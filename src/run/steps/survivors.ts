@@ -1,5 +1,6 @@
 // Reads the surviving regions shortly before a fault ends, because a region that returns can add or remove writes.
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
+import { isAcked } from '#judge/measure/history/operations.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { SurvivorRead } from '#judge/measure/record.ts'
 import { allLeaves, type LeafStep, timedFaultIds } from '#schema/runbook/runbook-steps.ts'
@@ -103,7 +104,7 @@ export class SurvivorReader {
     // Read the writes nearest to the fault first. They are the most likely to be missing, and time may run out.
     const pending = operations
       .filter(({ doneNs }) => BigInt(doneNs) >= t0Ns - lookBackNs)
-      .filter(({ kind, outcome, doneNs }) => kind === 'write' && outcome === 'ok' && sinceMs(nowNs, doneNs) < -settleMs)
+      .filter((operation) => isAcked(operation) && sinceMs(nowNs, operation.doneNs) < -settleMs)
       .toSorted((left, right) => Math.abs(sinceMs(t0Ns, left.doneNs)) - Math.abs(sinceMs(t0Ns, right.doneNs)))
     const readsSingly = keyReadersOf(topology).some(({ readsKeys }) => readsKeys === 'singly')
     while (pending.length > 0 && regions.length > 0) {

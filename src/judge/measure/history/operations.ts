@@ -112,7 +112,9 @@ export function hasTimedOut({ outcome, intendedMs, doneMs }: ClientOperation, ti
   return outcome !== 'ok' && isTimeout(doneMs - intendedMs, timeoutMs)
 }
 
-export function isAcked(operation: ClientOperation): operation is AckedWrite {
+export function isAcked<Sent extends Pick<Operation, 'kind' | 'outcome'>>(
+  operation: Sent,
+): operation is Sent & { readonly outcome: 'ok' } {
   return operation.kind === 'write' && operation.outcome === 'ok'
 }
 

@@ -3,6 +3,7 @@ import type { Span } from '#schema/nanoseconds.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import { policy } from '../../policy.ts'
 import type { History } from '../history/history.ts'
+import { isAcked } from '../history/operations.ts'
 import { observeAvailability } from './availability.ts'
 
 function clusters(timesMs: readonly number[]): readonly Span[] {
@@ -27,9 +28,10 @@ export function outageSpans(runbook: Runbook, operations: History['operations'])
  */
 function serverChanges(operations: History['operations']): readonly number[] {
   const tenures: { readonly node: string; readonly fromMs: number; toMs: number; count: number }[] = []
-  for (const { kind, outcome, node, intendedMs } of operations) {
+  for (const operation of operations) {
+    const { node, intendedMs } = operation
     // Any replica can answer a read.
-    if (kind !== 'write' || outcome !== 'ok' || node === null) continue
+    if (!isAcked(operation) || node === null) continue
     if (tenures.at(-1)?.node !== node) tenures.push({ node, fromMs: intendedMs, toMs: intendedMs, count: 0 })
     const tenure = tenures.at(-1)!
     tenure.toMs = intendedMs

@@ -5,7 +5,7 @@ import type { EffectEvidence } from '#schema/load/effect.ts'
 import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import { faultSpans, returnNsOf, timedFaults } from '../history/fault-spans.ts'
-import type { AckedWrite } from '../history/operations.ts'
+import { type AckedWrite, isAcked } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
 
 /** Times are in ms since the drill's origin. The effect appeared between `absentMs` and `foundMs`, which may be Infinity. */
@@ -193,7 +193,7 @@ export function checkEffects(record: DrillRecord, writes: readonly AckedWrite[])
 
 /** Whether a write got the status 202, which only promises later processing (RFC 9110, section 15.3.3). */
 export function hasAcceptedWrites({ operations }: DrillRecord): boolean {
-  return operations.some(({ kind, outcome, status }) => kind === 'write' && outcome === 'ok' && status === 202)
+  return operations.some((operation) => isAcked(operation) && operation.status === 202)
 }
 
 /**
