@@ -5,7 +5,7 @@ import { messageOfLine, mostFrequent } from '#judge/measure/services/error-lines
 import type { Evidence } from '#schema/journal/diagnosis.ts'
 import type { LogPattern } from '#schema/journal/log-patterns.ts'
 import { templateOf } from '#schema/record/log-template.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
+import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 
 /** A line from the startup is routine only if its service logs it in this many different seconds. */
 const minRoutineSeconds = 5
@@ -40,9 +40,7 @@ const countSeconds = (lines: readonly Evidence[]): number =>
 export function cutOffSites({ record }: MeasurementContext): (site: string | undefined, atMs: number) => boolean {
   const spans = faultSpans(record)
   return (site, atMs) =>
-    spans.some(
-      ({ fault, fromMs, toMs }) => atMs >= fromMs && atMs < toMs && fault.isolatedAreas.some((area) => area === site),
-    )
+    spans.some((span) => isWithin(atMs, span) && span.fault.isolatedAreas.some((area) => area === site))
 }
 
 /**

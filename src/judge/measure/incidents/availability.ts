@@ -1,5 +1,5 @@
 // Separates a client area's outages from its sporadic errors. The verdict and the running drill share this definition.
-import type { Span } from '#schema/nanoseconds.ts'
+import { isWithin, type Span } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import { isLate } from '../history/collection.ts'
 import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
@@ -39,7 +39,7 @@ function sporadicIn(series: AvailabilitySeries, waitedOut: readonly Span[]): rea
       series.indexAt(intendedMs + policy.windowMs, true),
     ]
     const bad = series.countBad(first, end)
-    const isWaitedOut = waitedOut.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs)
+    const isWaitedOut = waitedOut.some((span) => isWithin(intendedMs, span))
     if (group !== undefined || isWaitedOut) return bad === 1
     const maxRatio = Math.min(policy.sporadicErrorFactor * allowedRatio, allowedRatio + policy.maxSporadicExcessRatio)
     return bad === 1 || bad <= Math.round((end - first) * maxRatio)

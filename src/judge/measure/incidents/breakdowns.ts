@@ -132,12 +132,12 @@ export function failsAfterServing({ availability, isCounted }: MeasurementContex
 /** Whether most failed or slow operations in the span are explained, leaving too few in any area for an outage. */
 export function isOutageExplained(
   { availability, isCounted }: MeasurementContext,
-  { fromMs, toMs }: Span,
+  span: Span,
   isExplained: (operation: ClientOperation) => boolean,
 ): boolean {
   const bad = [...availability.values()]
     .flatMap(({ series }) => series.bad().filter(isCounted))
-    .filter(({ intendedMs }) => intendedMs >= fromMs && intendedMs < toMs)
+    .filter(({ intendedMs }) => isWithin(intendedMs, span))
   const unexplained = bad.filter((operation) => !isExplained(operation))
   const isNoise = (rest: readonly ClientOperation[]): boolean =>
     rest.filter(({ outcome }) => outcome !== 'ok').length < policy.minFailures &&

@@ -4,7 +4,7 @@ import type { FaultRecord, IncidentCause } from '#schema/journal/journal.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { trafficKinds } from '#schema/steering/commands.ts'
 import { titleOf } from '#schema/runbook/titles.ts'
-import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
+import { isWithin, sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import { allLeaves, type LeafStep, methodLeaves } from '#schema/runbook/runbook-steps.ts'
 import { policy } from '../../policy.ts'
 import type { History } from '../history/history.ts'
@@ -142,7 +142,7 @@ export function restoreSteps({ runbook, steps }: DrillRecord): readonly Executed
 function isResponse(record: DrillRecord, step: ExecutedStep): boolean {
   if (step.action !== 'failover' || record.runbook.topology.secondRegion === undefined) return false
   const atMs = sinceMs(record.originNs, step.fromNs)
-  return faultSpans(record, true).some(({ fault, fromMs, toMs }) => !fault.background && fromMs <= atMs && atMs < toMs)
+  return faultSpans(record, true).some((span) => !span.fault.background && isWithin(atMs, span))
 }
 
 /** Every script except the restores, whether or not it starts an incident. */
@@ -181,7 +181,7 @@ function scriptCauses({ record, operations, acks, lost }: History, others: reado
     const lastKeptMs = acks.findLast((ack) => ack.doneMs < untilMs && !gone.has(ack))?.sentMs ?? -Infinity
     if (unexplainedLosses.some(({ sentMs, doneMs }) => sentMs >= t0Ms && doneMs < lastKeptMs - policy.maxReorderingMs))
       return true
-    const active = faultSpans(record, true).filter(({ fromMs, toMs }) => fromMs <= t0Ms && t0Ms < toMs)
+    const active = faultSpans(record, true).filter((span) => isWithin(t0Ms, span))
     const isolated = new Set(active.flatMap(({ fault }) => fault.isolatedAreas))
     const earlier = operations.filter(({ shed, area, intendedMs }) => !shed && !isolated.has(area) && intendedMs < t0Ms)
     // A script that responds to the outage of a fault, such as a promotion, has not caused the later failures.

@@ -1,7 +1,7 @@
 // The latency and the traffic before the first fault, and each client area's availability during that fault.
 import type { Journal } from '#schema/journal/journal.ts'
 import type { Area } from '#schema/topology/sites.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
+import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
@@ -46,7 +46,7 @@ export function clientMetrics(context: MeasurementContext): Journal['clients'] {
     ]
     const { holes } = account.areas.get(area)!
     if (holes.some((hole) => hole.kind !== 'late' && hole.toMs >= fromMs && hole.fromMs < toMs)) return null
-    const scheduled = operations.filter(({ intendedMs }) => intendedMs >= fromMs && intendedMs < toMs)
+    const scheduled = operations.filter(({ intendedMs }) => isWithin(intendedMs, { fromMs, toMs }))
     return { ok: scheduled.filter(({ outcome }) => outcome === 'ok').length, total: scheduled.length }
   }
 

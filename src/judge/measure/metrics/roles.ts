@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { RoleChange } from '#schema/journal/diagnosis.ts'
 import { formatMs } from '#schema/values.ts'
-import { sinceMs, sortByTime, type Span } from '#schema/nanoseconds.ts'
+import { isWithin, sinceMs, sortByTime, type Span } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import { firstFaultOf } from '../format.ts'
 import type { History } from '../history/history.ts'
@@ -72,7 +72,7 @@ export function termsOf(roles: readonly RoleChange[], zeroNs: bigint): readonly 
 }
 
 export function termsAt(terms: readonly Term[], atMs: number): readonly Term[] {
-  return terms.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
+  return terms.filter((term) => isWithin(atMs, term))
 }
 
 export function formatOverlap({ fromMs, toMs }: Span): string {

@@ -1,6 +1,6 @@
 // The `expect` clauses of steps, which limit failed requests, acknowledged writes, or the time until an event.
 import { countOrLowerBound, formatMeasuredCount } from '#schema/journal/counts.ts'
-import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
+import { isWithin, sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import { type LeafStep, methodLeaves, trafficCommandOf } from '#schema/runbook/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
 import { missingIn } from '../../measure/history/collection.ts'
@@ -75,11 +75,10 @@ function judgeExpectation(context: MeasurementContext, { leaf, metric, limit }: 
   const audit = { ...account, areas: new Map([...account.areas].filter(([area]) => from?.includes(area) ?? true)) }
   const missing = missingIn(audit, { fromMs: span.sinceFaultMs - thresholds.p99Ms, toMs: span.toMs })
   const isMeasurable = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
-    intendedMs >= span.fromMs &&
-    intendedMs < span.toMs &&
+    isWithin(intendedMs, span) &&
     shed !== true &&
     (metric === 'failed' || kind === 'write') &&
-    (outcome === 'ok' || !stalled.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs))
+    (outcome === 'ok' || !stalled.some((stall) => isWithin(intendedMs, stall)))
   const measurable = operations.filter(isMeasurable)
   if (measurable.length === 0) {
     const noun = metric === 'failed' ? 'operation' : 'write'
