@@ -26,3 +26,5 @@ export function spanSince(originNs: bigint, { fromNs, toNs }: Record<'fromNs' | 
 }
 
 export const isWithin = (atMs: number, { fromMs, toMs }: Span): boolean => atMs >= fromMs && atMs < toMs
+
+export const overlaps = (left: Span, right: Span): boolean => left.fromMs < right.toMs && left.toMs > right.fromMs

@@ -4,7 +4,7 @@ import type { AreaCollection } from '#schema/journal/journal.ts'
 import { areasOf } from '#schema/topology/layout.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
-import { type Span, spanSince } from '#schema/nanoseconds.ts'
+import { overlaps, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
 import { failMissingRoutes } from './missing-routes.ts'
@@ -202,7 +202,7 @@ export function missingIn(account: OperationAudit, span: Span, area?: Area): str
   const gaps = [...account.areas.values()]
     .flatMap(({ holes }) => holes)
     .filter((gap) => gap.kind === 'missing' && (area === undefined || gap.area === area))
-    .filter(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs)
+    .filter((gap) => overlaps(gap, span))
   return describeMissingOperations(account, gaps)
 }
 

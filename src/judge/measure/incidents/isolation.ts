@@ -2,7 +2,7 @@
 // after the heal has its own limit, the objective `region-return`.
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import type { Area } from '#schema/topology/sites.ts'
-import type { Span } from '#schema/nanoseconds.ts'
+import { overlaps, type Span } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook/runbook.ts'
 import { policy } from '../../policy.ts'
 import type { History } from '../history/history.ts'
@@ -112,10 +112,8 @@ export function isolationsOf(
 }
 
 /** Of several isolations that overlap the span, returns the one that was healed last. */
-export function isolationIn(all: readonly Isolation[], area: Area, { fromMs, toMs }: Span): Isolation | null {
-  const overlapping = all.filter(
-    (isolation) => isolation.area === area && isolation.fromMs < toMs && isolation.toMs > fromMs,
-  )
+export function isolationIn(all: readonly Isolation[], area: Area, span: Span): Isolation | null {
+  const overlapping = all.filter((isolation) => isolation.area === area && overlaps(isolation, span))
   return overlapping.sort((left, right) => left.healMs - right.healMs).at(-1) ?? null
 }
 

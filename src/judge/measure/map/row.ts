@@ -17,7 +17,7 @@ import {
   type MapRow,
   usesOf,
 } from '#schema/journal/map.ts'
-import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { isWithin, overlaps, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { mapCaseOf } from '#schema/runbook/runbook.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { policy } from '../../policy.ts'
@@ -95,7 +95,7 @@ function isDueToMachine(
 ): boolean {
   const span = { fromMs: operation.intendedMs, toMs: operation.doneMs }
   const delayMs = policy.excusedDelayRatio * latencyOf(operation)
-  const stalls = context.disturbed.filter(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs)
+  const stalls = context.disturbed.filter((stall) => overlaps(stall, span))
   return stalls.some(({ fromMs, toMs }) => toMs - fromMs > delayMs) || starvation.explains(operation, slowMs)
 }
 
@@ -193,7 +193,7 @@ function judgeJobs({ waits }: EffectResult, { drill: { context, starvation }, co
   const write = columns.find(({ name }) => name === 'write')
   if (write?.during.some(hasFailed)) return { behavior: 'untested', reason: 'the write itself failed' }
   const unreadable = evidence.effects!.unreadable.map((period) => spanSince(originNs, period))
-  if (unreadable.some(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs))
+  if (unreadable.some((period) => overlaps(period, span)))
     return { behavior: 'untested', reason: 'the effects could not be looked up during the fault' }
 
   // A restart is over at once, so the effects of the writes sent during it may be due only after it has ended.
