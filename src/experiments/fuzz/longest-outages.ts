@@ -1,6 +1,6 @@
 // Ranks the outages of generated drills, which have no RTO objective to draw attention to a slow recovery.
 import { caseJournals } from '#report/content/cases.ts'
-import { dataSetJournals, type Journal } from '#schema/journal/journal.ts'
+import { dataSetJournals, type Journal, outageMsOf } from '#schema/journal/journal.ts'
 import { formatMs } from '#schema/values.ts'
 import { alignColumns } from '#util/text-table.ts'
 
@@ -18,7 +18,7 @@ export function longestOutages(whole: Journal): readonly RankedOutage[] {
   const outages = caseJournals(whole).flatMap((journal) =>
     dataSetJournals(journal).flatMap(({ incidents, dataSet }) =>
       incidents.map(({ id, title, restoredMs, ongoingOutageMs }) => ({
-        lastedMs: ongoingOutageMs ?? restoredMs ?? 0,
+        lastedMs: outageMsOf({ restoredMs, ongoingOutageMs }),
         open: ongoingOutageMs !== null,
         cause: `${journal.case === undefined ? '' : `${journal.case}, `}${id}${journal.dataSets === undefined ? '' : ` in ${dataSet}`}: ${title}`,
       })),

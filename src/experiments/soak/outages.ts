@@ -1,7 +1,7 @@
 // Converts a journal's incidents into the periods in which clients had no service.
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { coveredMs } from '#judge/measure/span.ts'
-import type { Journal } from '#schema/journal/journal.ts'
+import { type Journal, outageMsOf } from '#schema/journal/journal.ts'
 import { unknownReason } from '#report/format/format-metrics.ts'
 import { formatCount } from '#schema/values.ts'
 
@@ -28,7 +28,7 @@ export function outagesOf(journal: Journal, load: { readonly fromNs: bigint; rea
   const spans = journal.incidents
     .flatMap(({ id, t0, restoredMs, ongoingOutageMs, resolutionMs }) => {
       const open = ongoingOutageMs !== null
-      const lastedMs = ongoingOutageMs ?? restoredMs ?? 0
+      const lastedMs = outageMsOf({ restoredMs, ongoingOutageMs })
       const fromMs = sinceMs(load.fromNs, t0.ns)
       const toMs = Math.min(fromMs + lastedMs, load.lastedMs)
       return open || lastedMs > 0 ? [{ id, fromMs: Math.max(0, fromMs), toMs, open, resolutionMs }] : []

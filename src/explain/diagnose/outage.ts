@@ -1,6 +1,7 @@
 // The course of one incident: how long it lasted, when the database had a primary, and when clients used it.
 import { faultSpans } from '#judge/measure/history/fault-spans.ts'
 import type { MeasurementContext } from '#judge/measure/incidents/context.ts'
+import { lengthOf } from '#judge/measure/timing.ts'
 import type { MeasuredIncident, RegionReturn } from '#judge/measure/uncertainty/uncertainty.ts'
 import type { Drill } from '#judge/measure/measure.ts'
 import type { Rejection } from '#judge/measure/services/rejections.ts'
@@ -98,7 +99,7 @@ function acceptedMs(
 
 /** The time to explain. Without a measured outage, as in a smooth switchover, it is the time until the first write. */
 function durationOf({ restored, firstWrite, firstAck }: MeasuredIncident): number {
-  const outageMs = restored.ms ?? restored.ongoingOutageMs ?? 0
+  const outageMs = lengthOf(restored)
   return outageMs === 0 && firstAck !== null ? (firstWrite.ms ?? 0) : outageMs
 }
 

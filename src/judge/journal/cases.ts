@@ -1,6 +1,6 @@
 // Combines the journals of the cases into that of the whole drill. Each case is measured and judged as a drill of its
 // own.
-import { type CaseResult, exitCodes, type Journal } from '#schema/journal/journal.ts'
+import { type CaseResult, exitCodes, type Journal, outageMsOf } from '#schema/journal/journal.ts'
 import type { ObjectiveSource } from '#schema/runbook/objective-source.ts'
 import { resultOf, type RuleResult, worstStatus } from '#schema/journal/rules.ts'
 import { verdictOf } from '../rules/apply.ts'
@@ -36,8 +36,7 @@ function combineSources(journals: readonly Journal[]): ObjectiveSource[] {
 function worstFirst(left: Journal, right: Journal): number {
   const rank = ({ verdict }: Journal): number => ['fail', 'unknown', 'pass'].indexOf(verdict)
   const lost = ({ rpo }: Journal): number => Math.max(0, ...Object.values(rpo).map(({ lostCount }) => lostCount ?? 0))
-  const outageMs = ({ rto }: Journal): number => rto.ongoingOutageMs ?? rto.restoredMs ?? 0
-  return rank(left) - rank(right) || lost(right) - lost(left) || outageMs(right) - outageMs(left)
+  return rank(left) - rank(right) || lost(right) - lost(left) || outageMsOf(right.rto) - outageMsOf(left.rto)
 }
 
 /**

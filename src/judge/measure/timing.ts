@@ -64,7 +64,8 @@ const rank = ({ ms, unknown }: Timing): number => (unknown !== null ? 2 : ms ===
 /** Differences below this are rounding errors. */
 const nanosecondMs = 1e-6
 
-const sizeOf = ({ ms, ongoingOutageMs }: Timing): number => ms ?? ongoingOutageMs ?? 0
+/** The duration, or that of an ongoing outage so far; 0 if it is unknown. */
+export const lengthOf = ({ ms, ongoingOutageMs }: Timing): number => ms ?? ongoingOutageMs ?? 0
 
 /**
  * Compares two timings. The order from worst to best is: unknown, unrecovered, longer, shorter. Of two equal timings,
@@ -72,7 +73,7 @@ const sizeOf = ({ ms, ongoingOutageMs }: Timing): number => ms ?? ongoingOutageM
  */
 export function isWorse(left: Timing, right: Timing): boolean {
   if (rank(left) !== rank(right)) return rank(left) > rank(right)
-  const longerMs = sizeOf(left) - sizeOf(right)
+  const longerMs = lengthOf(left) - lengthOf(right)
   if (Math.abs(longerMs) >= nanosecondMs) return longerMs > 0
   return (resolutionOf(left) ?? 0) > (resolutionOf(right) ?? 0)
 }

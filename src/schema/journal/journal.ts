@@ -583,3 +583,8 @@ export function countUnsuccessfulRequests({ requests }: Pick<Journal, 'requests'
 export function isUnproven({ firstNs, endedNs }: FaultRecord): boolean {
   return endedNs === firstNs
 }
+
+/** The length of an outage, up to the end of the load if it never ended; 0 if it is unknown. */
+export function outageMsOf({ restoredMs, ongoingOutageMs }: Pick<Incident, 'restoredMs' | 'ongoingOutageMs'>): number {
+  return ongoingOutageMs ?? restoredMs ?? 0
+}

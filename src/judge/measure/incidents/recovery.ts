@@ -2,7 +2,7 @@
 import type { Area } from '#schema/topology/sites.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
-import { laterOf, measuredTiming, type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
+import { laterOf, lengthOf, measuredTiming, type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import { type AckedWrite, isAcked, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import { firstAfter } from '../sorted.ts'
@@ -169,7 +169,7 @@ function withoutLaterOutages(context: MeasurementContext, area: Area, scope: Inc
   const { series } = context.availability.get(area)!
   const { p99Ms } = context.thresholds
   const { acks, sent } = context.writes(area)
-  const backMs = t0Ms + (whole.timing.ms ?? whole.timing.ongoingOutageMs ?? 0)
+  const backMs = t0Ms + lengthOf(whole.timing)
   for (const next of context.causes.filter((cause) => cause.t0Ms > t0Ms)) {
     const untilMs = series.decidedUntil(t0Ms, next.t0Ms)
     if (backMs === t0Ms || backMs < untilMs) break
