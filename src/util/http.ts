@@ -138,3 +138,9 @@ export async function call<Shape extends z.ZodType>(options: Call<Shape>): Promi
   await setImmediate()
   return parseReply(`${method} http://${authority}${path}`, response, reply)
 }
+
+/** The port of an HTTP or HTTPS URL, even if it is the default. */
+export function portOfUrl({ port, protocol }: URL): number {
+  if (port !== '') return Number(port)
+  return protocol === 'https:' ? 443 : 80
+}

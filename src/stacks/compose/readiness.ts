@@ -15,6 +15,7 @@ import type { Target } from '#schema/topology/service.ts'
 import type { Area, Region } from '#schema/topology/sites.ts'
 import { topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { EditNeeded, EnvironmentError, messageOf } from '#util/errors.ts'
+import { portOfUrl } from '#util/http.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { retryUntilSuccess, untilInterrupted, waitUntil } from '#util/wait.ts'
 import { waitForDependencies } from './database/reachable.ts'
@@ -115,10 +116,10 @@ async function findWrongPort(world: ComposeWorld, definition: Definition) {
   if (driver.kind !== 'http' && driver.kind !== 'check') return undefined
   const requests = Object.values(requestsOf(driver)).flat()
   for (const origin of new Set([...(driver.login ?? []), ...requests].map(({ url }) => splitUrl(url)[0]))) {
-    const { hostname, port, protocol } = new URL(origin)
+    const { hostname } = new URL(origin)
     const [instance] = findInstances(definition.outline, world.topology.instances, hostname)
     const listening = instance === undefined ? [] : await readListeningPorts(world, instance)
-    const wanted = Number(port || (protocol === 'https:' ? 443 : 80))
+    const wanted = portOfUrl(new URL(origin))
     if (listening.length === 0 || listening.includes(wanted)) continue
     return {
       text: `${hostname} listens on port ${listening.join(', ')}, not on ${wanted}`,

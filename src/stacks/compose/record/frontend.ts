@@ -2,6 +2,7 @@
 import type { ReadyOptions } from '#stacks/plugin.ts'
 import { targetName } from '#schema/topology/service.ts'
 import { EditNeeded, EnvironmentError } from '#util/errors.ts'
+import { portOfUrl } from '#util/http.ts'
 import { publishedPortOf } from '../compose-model.ts'
 import type { Definition } from '../definition.ts'
 import type { ComposeWorld } from '../health.ts'
@@ -45,7 +46,7 @@ async function frontendOf(
   entrance: Entrance,
 ): Promise<Frontend> {
   const url = new URL(entrance.origin)
-  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
+  const port = portOfUrl(url)
   const publishedPort = publishedPortOf(outline.services.get(instance.source)!, port)
   const local = ['localhost', '127.0.0.1'].map(
     (name) => new URL(`${url.protocol}//${name}:${publishedPort ?? port}`).host,
@@ -79,8 +80,8 @@ export async function findFrontends(
   const servers = await findServers(world, definition)
   const all = servers.flatMap((server) => server.entrances.map((entrance) => ({ server, entrance })))
   const nameOf = ({ entrance }: (typeof all)[number]): string => {
-    const { hostname, port, protocol } = new URL(entrance.origin)
-    return `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`
+    const url = new URL(entrance.origin)
+    return `${url.hostname}:${portOfUrl(url)}`
   }
   if (all.length === 0) throw new EditNeeded('no app listens for other containers. Bind it to 0.0.0.0.')
   const select = (selected: string | undefined): (typeof all)[number] => {
