@@ -1,6 +1,6 @@
 // Lower and upper bounds on the duration of runbook steps.
 import type { Runbook, Step } from '#schema/runbook/runbook.ts'
-import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
+import { methodLeaves, timeLimitOf } from '#schema/runbook/runbook-steps.ts'
 import { maxDataAgeMs } from '#schema/topology/second-region.ts'
 import { runbooksToRun } from './cases.ts'
 
@@ -28,7 +28,7 @@ function longestMs(step: Step): number {
   if (step.fault !== undefined) return maxInjectMs
   if (step.heal !== undefined) return maxHealMs
   if (step.action?.wait === true) return maxCommandMs
-  return step.hold ?? (step['wait-for'] ?? step.exec ?? step.http ?? step.start)?.within ?? 0
+  return timeLimitOf(step) ?? 0
 }
 
 /** The total of the hold durations and wait-for timeouts. */

@@ -1,6 +1,7 @@
 // Live status of a running step, for display only.
 import { isAcked } from '#judge/measure/history/operations.ts'
 import type { WorldClock } from '#observe/world-clock.ts'
+import { timeLimitOf } from '#schema/runbook/runbook-steps.ts'
 import type { SingleStep } from '#schema/runbook/runbook.ts'
 import type { DataSetLoad } from '#observe/requests/data-set-load.ts'
 import type { StepStatus } from '#plugins/progress.ts'
@@ -26,7 +27,7 @@ export function trackStepStatus(
   counted: CountedAreas,
 ): () => StepStatus {
   const startMs = performance.now()
-  const limitMs = step.hold ?? (step['wait-for'] ?? step.exec ?? step.http ?? step.start)?.within
+  const limitMs = timeLimitOf(step)
   return () => {
     // Fetch new operations in the background for the next call. The collector fetches them only every two seconds, so
     // an outage would appear that late.

@@ -67,6 +67,13 @@ export function trafficCommandOf({
   return shift && { kind: 'shift-traffic', ...shift }
 }
 
+/** The duration of a hold, or the timeout of a step that has one. */
+export function timeLimitOf(
+  step: Pick<SingleStep, 'hold' | 'wait-for' | 'exec' | 'http' | 'start'>,
+): number | undefined {
+  return step.hold ?? (step['wait-for'] ?? step.exec ?? step.http ?? step.start)?.within
+}
+
 export function mayDisturb(step: SingleStep): boolean {
   return (step.fault ?? step.action ?? step.exec ?? step.http ?? step.manual ?? trafficCommandOf(step)) !== undefined
 }
