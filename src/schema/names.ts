@@ -77,7 +77,7 @@ function slugWithHash(text: string, maxLength: number): string {
  */
 export function worldNameOf(typed: string): string {
   if (worldName.safeParse(typed).success) return typed
-  const shown = JSON.stringify(toPrintable(typed.length > 80 ? `${typed.slice(0, 80)}…` : typed))
+  const shown = JSON.stringify(toPrintable(truncate(typed, 80)))
   if (
     /[/\\]/.test(typed) ||
     hasControl(typed) ||
@@ -144,6 +144,6 @@ export const operatorCommands = ['switchover', 'failover', 'failback'] as const
 
 const maxQuotedLength = 200
 
-export function truncate(text: string): string {
-  return text.length > maxQuotedLength ? `${text.slice(0, maxQuotedLength)}…` : text
+export function truncate(text: string, maxLength = maxQuotedLength): string {
+  return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text
 }

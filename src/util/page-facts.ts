@@ -1,8 +1,9 @@
 // Reduces a response's body to the text that a record may hold.
 import { hash, randomUUID } from 'node:crypto'
 import { keyMark, maxBlocks, type PageFacts, valueMark } from '#schema/load/page.ts'
+import { truncate } from '#schema/names.ts'
 import { anyKey } from './keys.ts'
-import { readPage, shorten } from './page-text.ts'
+import { readPage } from './page-text.ts'
 import type { Redact } from './secrets.ts'
 
 const maxBlockLength = 300
@@ -25,6 +26,6 @@ export function factsOfBody(body: string, redact: Redact): Pick<PageFacts, 'bloc
   const { blocks, headings } = readPage(redact(body))
   // Redact again, because decoding HTML or JSON can reveal a secret that was escaped.
   const mask = (texts: readonly string[]): readonly string[] =>
-    texts.slice(0, maxBlocks).map((text) => shorten(redact(text).replaceAll(word, maskWord), maxBlockLength))
+    texts.slice(0, maxBlocks).map((text) => truncate(redact(text).replaceAll(word, maskWord), maxBlockLength))
   return { blocks: mask(blocks), headings: mask(headings) }
 }

@@ -2,6 +2,7 @@
 import { is, selectAll } from 'css-select'
 import { type AnyNode, type Element, hasChildren, isTag, isText } from 'domhandler'
 import { DomUtils, parseDocument } from 'htmlparser2'
+import { truncate } from '#schema/names.ts'
 import { stringsIn } from './json-strings.ts'
 import { parseJson } from './parse-json.ts'
 import type { Redact } from './secrets.ts'
@@ -112,9 +113,6 @@ export function readPage(body: string): PageText {
   return { blocks: [...headings, ...strings.filter((text) => text !== '')], headings }
 }
 
-export const shorten = (text: string, length: number): string =>
-  text.length > length ? `${text.slice(0, length)}…` : text
-
 function rankedTextsIn(html: string): readonly string[] {
   const document = parseDocument(html)
   const prominent = selectTexts(document, [alerts, 'title', 'h1, h2', 'main, [role=main]'])
@@ -141,5 +139,5 @@ export function errorText(body: string, redact: Redact): string {
   const redacted = redact(body)
   const parts = isMarkup(redacted) ? rankedTextsIn(redacted) : messagesIn(parseJson(redacted))
   // Redact again, because decoding HTML or JSON can reveal a secret that was escaped.
-  return shorten(redact([...new Set(parts)].join(' | ') || visibleText(redacted)), maxLength)
+  return truncate(redact([...new Set(parts)].join(' | ') || visibleText(redacted)), maxLength)
 }

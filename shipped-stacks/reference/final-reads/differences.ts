@@ -1,4 +1,5 @@
 // Counts differences between stores, records the affected write IDs, and keeps descriptions of the first few.
+import { truncate } from '#schema/names.ts'
 
 const maxDescriptions = 20
 
@@ -30,5 +31,5 @@ export class Differences {
 const maxValueLength = 80
 
 export function truncateValue(value: string): string {
-  return value.length > maxValueLength ? `${value.slice(0, maxValueLength)}…` : value
+  return truncate(value, maxValueLength)
 }

@@ -1,3 +1,4 @@
+import { truncate } from '#schema/names.ts'
 import { parseJson } from '#util/parse-json.ts'
 // Compares a stored journal with a recomputed one and lists the differences by path.
 
@@ -45,8 +46,7 @@ function keyed(key: string): string {
 }
 
 function formatValue(value: unknown): string {
-  const text = JSON.stringify(value) ?? 'nothing'
-  return text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text
+  return truncate(JSON.stringify(value) ?? 'nothing', maxValueLength)
 }
 
 function collect(path: string, before: unknown, after: unknown, into: string[]): void {

@@ -2,8 +2,9 @@
 import { type DriverSettings, requestsOf, type WrittenKey } from '#schema/load/driver.ts'
 import { type HttpTemplate, isNamedRequest, mayWrite } from '#schema/load/http-template.ts'
 import type { ResponseSamples } from '#schema/load/responses.ts'
+import { truncate } from '#schema/names.ts'
 import { monotonicNs } from '#util/clock.ts'
-import { errorText, shorten } from '#util/page-text.ts'
+import { errorText } from '#util/page-text.ts'
 import type { Redact } from '#util/secrets.ts'
 import { describeSamples, findErrorMessage, type Sample } from './variants.ts'
 
@@ -92,7 +93,7 @@ export class ResponseLog {
     if (!this.#quotations.has(id)) {
       const healthy = this.#series.get(name)?.initial.body ?? ''
       const message = status < 300 ? findErrorMessage(body, healthy, this.#redact) : ''
-      this.#quotations.set(id, shorten(message || errorText(body, this.#redact), maxErrorLength))
+      this.#quotations.set(id, truncate(message || errorText(body, this.#redact), maxErrorLength))
     }
     return this.#quotations.get(id) || undefined
   }

@@ -1,7 +1,8 @@
 // The one comparison of a response with the healthy responses of the same page. It knows no words: text that every
 // healthy response has is stable, and stable text that is gone is a symptom, unless a control explains it.
 import { keyMark, maxBlocks, type PageFacts, withoutDigests, valueMark } from '#schema/load/page.ts'
-import { mostTelling, shorten } from '#util/page-text.ts'
+import { truncate } from '#schema/names.ts'
+import { mostTelling } from '#util/page-text.ts'
 import { policy } from '../../policy.ts'
 
 export interface Symptom {
@@ -31,7 +32,7 @@ export const templatesOf = ({ blocks = [] }: PageFacts): readonly string[] => bl
 const countKeys = (blocks: readonly string[]): number => blocks.filter((block) => block.includes(keyMark)).length
 
 export const quotationOf = (blocks: readonly string[]): string =>
-  shorten(mostTelling(blocks).replaceAll(/#\d*(?: #\d*)*/g, '…'), maxQuoteLength)
+  truncate(mostTelling(blocks).replaceAll(/#\d*(?: #\d*)*/g, '…'), maxQuoteLength)
 
 /** The blocks that all responses have. The second half of the limit is left for text that new rows push down. */
 export function commonTo(responses: readonly (readonly string[])[]): readonly string[] {
