@@ -166,6 +166,12 @@ export function formatList(items: Iterable<string>, type: Intl.ListFormatType = 
   return new Intl.ListFormat('en-GB', { type }).format(items)
 }
 
+/** Lists the first few items, such as `a, b, c and 2 more`. It never says `1 more`, because the item is as short. */
+export function formatFirstFew(items: readonly string[], count: number, type?: Intl.ListFormatType): string {
+  const rest = items.length - count
+  return formatList(rest > 1 ? [...items.slice(0, count), `${rest} more`] : items, type)
+}
+
 export const wasOrWere = (count: number): string => (count === 1 ? 'was' : 'were')
 
 /** Formats a limit without rounding away milliseconds: `8.824 s`, `215 ms`. */

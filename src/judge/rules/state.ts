@@ -1,7 +1,7 @@
 // The state of an app that stays behind when other containers, or a restored store, take over.
 import { type ComparedPage, type DroppedPage, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { expectsFinalOutage } from '#schema/runbook/runbook-steps.ts'
-import { formatCount, formatList, wasOrWere } from '#schema/values.ts'
+import { formatCount, formatFirstFew, formatList, wasOrWere } from '#schema/values.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { Drill } from '../measure/measure.ts'
 import type { JudgedPage } from '../measure/pages/after-move.ts'
@@ -13,9 +13,7 @@ import { fail, type Outcome, pass, passUnless, type Rule, unknown } from './rule
 const maxNamed = 4
 
 function nameAll(items: readonly StateItem[], type: 'conjunction' | 'disjunction' = 'conjunction'): string {
-  const names = [...new Set(items.map(locationOf))]
-  const shown = names.length > maxNamed + 1 ? [...names.slice(0, maxNamed), `${names.length - maxNamed} more`] : names
-  return formatList(shown, type)
+  return formatFirstFew([...new Set(items.map(locationOf))], maxNamed, type)
 }
 
 function whyNotCompared({ context: { record } }: Drill): string | null {

@@ -5,7 +5,7 @@ import { availableNsOf, type CaseResult, dataSetJournals, type Journal } from '#
 import { isOfWorker } from '#schema/journal/map.ts'
 import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatBytes, formatCount, formatList, formatMs, wasOrWere } from '#schema/values.ts'
+import { formatBytes, formatCount, formatFirstFew, formatList, formatMs, wasOrWere } from '#schema/values.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
 import { sum } from '#util/distribution.ts'
 import { firedrill } from '#world/host/checkout.ts'
@@ -64,11 +64,7 @@ function reasonsOf(journals: readonly Journal[], ids: readonly string[]): readon
 
 const maxNames = 5
 
-/** Lists the first few names, such as `a, b, c, d, e and 2 more`. */
-function nameSome(names: readonly string[]): string {
-  const all = distinct(names)
-  return formatList(all.length > maxNames + 1 ? [...all.slice(0, maxNames), `${all.length - maxNames} more`] : all)
-}
+const nameSome = (names: readonly string[]): string => formatFirstFew(distinct(names), maxNames)
 
 const nameCases = (names: readonly string[]): string => `the case${names.length === 1 ? '' : 's'} ${nameSome(names)}`
 
