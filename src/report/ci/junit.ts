@@ -3,7 +3,7 @@
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import type { RuleResult } from '#schema/journal/rules.ts'
 import { plainScreen } from '#world/host/terminal.ts'
-import { caseJournals, describeCase } from '../content/cases.ts'
+import { caseJournals, describeCase, wasLeftOut } from '../content/cases.ts'
 import { resultLines } from '../content/consistency.ts'
 import { exerciseFacts } from '../content/exercise.ts'
 import { fixFacts } from '../content/fixes.ts'
@@ -58,7 +58,7 @@ function casesOf(result: RuleResult): readonly Case[] {
 
 function testCaseOf(result: CaseResult): Case {
   const { name, status, journal } = result
-  const outcome = status === 'skipped' || status === 'not-selected' ? 'skipped' : outcomes[status]
+  const outcome = wasLeftOut(status) ? 'skipped' : outcomes[status]
   return { name, outcome, message: describeCase(result), durationMs: journal?.durationMs }
 }
 

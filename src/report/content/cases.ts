@@ -10,6 +10,10 @@ export function caseJournals(whole: Journal): readonly Journal[] {
   return whole.cases?.flatMap(({ journal }) => journal ?? []) ?? [whole]
 }
 
+export function wasLeftOut(status: CaseResult['status'] | 'error'): status is 'skipped' | 'not-selected' {
+  return status === 'skipped' || status === 'not-selected'
+}
+
 /** The reason why a case was not selected. */
 export function describeOmission(provider: CaseResult['provider']): string {
   return provider?.selects === false ? `not documented for ${provider.label}` : 'not selected'
@@ -47,9 +51,7 @@ export function describeCase({ status, reason, provider, journal }: CaseResult):
 export function suspectOf(result: CaseResult, cases: readonly CaseResult[]): string | undefined {
   const { status, journal } = result
   if (status !== 'fail' && status !== 'unknown') return undefined
-  const previous = cases
-    .slice(0, cases.indexOf(result))
-    .findLast((other) => other.status !== 'not-selected' && other.status !== 'skipped')
+  const previous = cases.slice(0, cases.indexOf(result)).findLast((other) => !wasLeftOut(other.status))
   const mayDepend =
     journal === undefined ||
     journal.incidents[0]?.cause === 'unexplained' ||
@@ -75,7 +77,7 @@ export function caseResultRows(whole: Journal) {
 export function casesTable(whole: Journal): ReportTable {
   const rows = (whole.cases ?? []).map((result) => {
     const { name, status, journal } = result
-    const verdict = status === 'skipped' || status === 'not-selected' ? 'not tested' : { status }
+    const verdict = wasLeftOut(status) ? 'not tested' : { status }
     if (journal === undefined) return [name, verdict, '', '', describeCase(result)]
     const { restored, lost } = resultsOf(journal)
     return [name, verdict, restored, lost, describeCase(result)]

@@ -5,7 +5,7 @@ import { unackedPartialWrites } from '#judge/rules/key-tables.ts'
 import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal/journal.ts'
 import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { plainScreen, type Screen, type Style } from '#world/host/terminal.ts'
-import { describeProviders, suspectOf } from '../content/cases.ts'
+import { describeProviders, suspectOf, wasLeftOut } from '../content/cases.ts'
 import { doubtsOf, gapsOf, hasNotBegun, scopeFacts } from '../content/scope.ts'
 import { summarizeConsistency, summarizeTables } from '../content/consistency.ts'
 import { toSentence } from '../content/content.ts'
@@ -70,8 +70,7 @@ const plainRules = new Set([
   'no-duplicate-rows',
 ])
 
-const levelOf = ({ status }: NamedResult): Level =>
-  status === 'skipped' || status === 'not-selected' ? 'not-applicable' : status
+const levelOf = ({ status }: NamedResult): Level => (wasLeftOut(status) ? 'not-applicable' : status)
 const rowOf = (statement: Statement): Row => ({
   level: statement.status,
   label: statement.id,
