@@ -47,10 +47,10 @@ export function describeCase({ status, reason, provider, journal }: CaseResult):
 /**
  * Names the previous case if it passed, but may have caused this case's problem. That is possible if this case lost
  * data from before its start, or went wrong before it injected a fault.
+ * @param result a case that failed, or whose result is unknown
  */
 export function suspectOf(result: CaseResult, cases: readonly CaseResult[]): string | undefined {
-  const { status, journal } = result
-  if (status !== 'fail' && status !== 'unknown') return undefined
+  const { journal } = result
   const previous = cases.slice(0, cases.indexOf(result)).findLast((other) => !wasLeftOut(other.status))
   const mayDepend =
     journal === undefined ||
