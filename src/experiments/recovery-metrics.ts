@@ -5,6 +5,7 @@ import {
   type AreaRto,
   countUnsuccessfulRequests,
   dataSetJournals,
+  isMainFault,
   type Journal,
   type Range,
 } from '#schema/journal/journal.ts'
@@ -34,7 +35,7 @@ type Kind = Operation['kind']
 
 /** The region of the first fault's first target. If that target is in no region, the home region is used. */
 function targetRegion({ faults, topology }: Journal): Region {
-  const fault = faults.find(({ outside, background }) => !outside && !background)
+  const fault = faults.find(isMainFault)
   const site = (fault?.targets[0] ?? fault?.links?.[0]?.callers[0] ?? fault?.links?.[0]?.callees[0])?.site
   return topology.regions.find((region) => region === site) ?? topology.home
 }

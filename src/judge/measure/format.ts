@@ -1,6 +1,6 @@
 // Formats measurements for the reasons of rules and for reports.
 import type { Consistency, Linearizability } from '#schema/journal/consistency.ts'
-import type { FaultRecord, StoreLoss } from '#schema/journal/journal.ts'
+import { type FaultRecord, isMainFault, type StoreLoss } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import type { DrillRecord } from './record.ts'
@@ -61,7 +61,7 @@ export function formatLinearizability(result: Linearizability | undefined): stri
  * used, because an ID such as `outage` would read like an ordinary word of the sentence.
  */
 export function firstFaultOf({ faults }: DrillRecord): { readonly name: string; readonly firstNs: string } | undefined {
-  const [first, ...later] = faults.filter(({ background, outside }) => !background && !outside)
+  const [first, ...later] = faults.filter(isMainFault)
   return first && { name: later.length > 0 ? 'the first fault' : 'the fault', firstNs: first.firstNs }
 }
 

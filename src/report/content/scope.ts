@@ -1,7 +1,7 @@
 // Describes the scope of a drill's result. A *doubt* is a reason to distrust this result. A *gap* is an untested part of
 // this stack, which the user can add to the drill.
 import { nameOfStore } from '#schema/faults/database-failover.ts'
-import { availableNsOf, type CaseResult, dataSetJournals, type Journal } from '#schema/journal/journal.ts'
+import { availableNsOf, type CaseResult, dataSetJournals, isMainFault, type Journal } from '#schema/journal/journal.ts'
 import { isOfWorker } from '#schema/journal/map.ts'
 import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -251,12 +251,10 @@ function countVerifiedWrites({ ackedWrites, rpo, stack }: Journal): number {
 
 /** The duration of the drill's longest fault. The time after the end of the load does not count. */
 function longestFaultMs({ faults, loadNs }: Journal): number {
-  const durationsMs = faults
-    .filter(({ outside, background }) => !outside && !background)
-    .map((fault) => {
-      const endsNs = [availableNsOf(fault), loadNs?.to ?? null].filter((endNs) => endNs !== null)
-      return endsNs.length === 0 ? 0 : Math.min(...endsNs.map((endNs) => sinceMs(BigInt(fault.firstNs), endNs)))
-    })
+  const durationsMs = faults.filter(isMainFault).map((fault) => {
+    const endsNs = [availableNsOf(fault), loadNs?.to ?? null].filter((endNs) => endNs !== null)
+    return endsNs.length === 0 ? 0 : Math.min(...endsNs.map((endNs) => sinceMs(BigInt(fault.firstNs), endNs)))
+  })
   return Math.max(0, ...durationsMs)
 }
 

@@ -205,6 +205,9 @@ export function hasTarget({ targets }: FaultRecord, service: string): boolean {
   return targets.some((target) => target.service === service)
 }
 
+/** Whether this drill injected the fault, other than as a background condition. */
+export const isMainFault = ({ outside, background }: FaultRecord): boolean => !outside && !background
+
 export const isHostLoss = ({ regions }: FaultRecord): boolean => regions !== undefined
 
 /**

@@ -1,5 +1,5 @@
 // The latency and the traffic before the first fault, and each client area's availability during that fault.
-import type { Journal } from '#schema/journal/journal.ts'
+import { isMainFault, type Journal } from '#schema/journal/journal.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
@@ -35,7 +35,7 @@ export function clientMetrics(context: MeasurementContext): Journal['clients'] {
   const { record, account } = context
   const { faults, originNs, runbook } = record
   const healthyUntilMs = firstDisturbanceMs(context)
-  const fault = faults.find(({ outside, background }) => !outside && !background)
+  const fault = faults.find(isMainFault)
 
   function countDuringFault(area: Area, operations: readonly ClientOperation[]) {
     if (fault?.healBeganNs == null) return null
