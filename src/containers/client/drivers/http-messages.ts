@@ -98,6 +98,11 @@ export function locationOf({ headers: { location }, url }: HttpResponse): string
   return target === null ? undefined : target.pathname + target.search
 }
 
+/** The path and query to which a response redirects, if any. */
+export function redirectTargetOf(response: HttpResponse): string | undefined {
+  return response.status >= 300 && response.status < 400 ? locationOf(response) : undefined
+}
+
 /** Evaluates a JSON Pointer (RFC 6901). */
 export function valueAt(pointer: string, json: unknown): unknown {
   let value = json

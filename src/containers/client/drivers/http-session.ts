@@ -10,7 +10,16 @@ import { withTimeout } from '#util/wait.ts'
 import { Attempt, connectTimeoutMs, type HttpResponse } from './attempt.ts'
 import { Cookies } from './cookies.ts'
 import { DriverError, type Exchange, type Observer, type Result } from './driver.ts'
-import { extract, fill, locationOf, matches, renderRequest, reportsError, type Scope } from './http-messages.ts'
+import {
+  extract,
+  fill,
+  locationOf,
+  matches,
+  redirectTargetOf,
+  renderRequest,
+  reportsError,
+  type Scope,
+} from './http-messages.ts'
 
 /**
  * Idle connections are closed after this time, because a request fails if it races with the server's close. Gunicorn
@@ -88,10 +97,6 @@ function statusError(status: number): DriverError {
   if ([400, 403, 405, 415, 422].includes(status)) cause = 'contract'
   return new DriverError(`status ${status}`, { status, cause })
 }
-
-/** The path and query to which a response redirects, if any. */
-const targetOf = (response: HttpResponse) =>
-  response.status >= 300 && response.status < 400 ? locationOf(response) : undefined
 
 function redirectsAsExpected({ redirect }: HttpTemplate, response: HttpResponse): boolean {
   // Only 302 and 303 can mean success. Other redirects ask the client to repeat the request elsewhere.
@@ -232,7 +237,7 @@ export class HttpSession {
    */
   #quote(pass: Pass): string | undefined {
     const response = pass.responses[pass.index]
-    if (response === undefined || targetOf(response) !== undefined) return undefined
+    if (response === undefined || redirectTargetOf(response) !== undefined) return undefined
     if (pass.name === 'login' && response.status < 400) return undefined
     return this.#observer.responses?.quote(requestNameOf(pass), response)
   }
@@ -275,7 +280,7 @@ export class HttpSession {
         ...sent,
         latencyMs: monotonicMs() - startMs,
         response,
-        redirect: response && targetOf(response),
+        redirect: response && redirectTargetOf(response),
       }
       onExchange?.(pass.exchange)
     }
@@ -292,7 +297,7 @@ export class HttpSession {
   }
 
   #demandsLogin({ name }: Pass, step: HttpTemplate, response: HttpResponse): boolean {
-    const path = targetOf(response)?.split('?')[0]
+    const path = redirectTargetOf(response)?.split('?')[0]
     const isLoginPage = response.status === 200 && this.#loggedInSteps.has(step) && asksForPassword(response.body)
     if (path === undefined) return response.status === 401 || isLoginPage
     // A redirect to the login page must not count as success, even if it matches a broad `redirect` pattern.

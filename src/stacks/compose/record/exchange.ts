@@ -1,7 +1,7 @@
 // A recorded request with its response. It has passwords, cookies and tokens, and so is never saved or printed.
 import { isUtf8 } from 'node:buffer'
 import { unescape } from 'node:querystring'
-import { locationOf } from '#containers/client/drivers/http-messages.ts'
+import { redirectTargetOf } from '#containers/client/drivers/http-messages.ts'
 import type { HttpResponse } from '#containers/client/drivers/attempt.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import { parseJson } from '#util/parse-json.ts'
@@ -153,7 +153,7 @@ export function isReading(exchange: Exchange): boolean {
 
 /** The path and query to which the response redirects. */
 export function redirectOf({ response }: Exchange): string | undefined {
-  return response.status >= 300 && response.status < 400 ? locationOf(response) : undefined
+  return redirectTargetOf(response)
 }
 
 /** Whether a template can send the request, and accept its response. */
