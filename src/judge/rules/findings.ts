@@ -19,6 +19,7 @@ import { compareSurvivorReads } from '../measure/metrics/loss.ts'
 import { describeRivalPrimaries } from '../measure/metrics/roles.ts'
 import { passesStage } from '../measure/load-sample.ts'
 import { applyRule } from './apply.ts'
+import { needsStandbyReads } from './evidence.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { effect, findKilledWorkers, findUntestedWorkers } from './objectives/effect.ts'
 import { crashFindings } from './crash.ts'
@@ -134,8 +135,7 @@ const availabilityFindings = [
     id: 'standby-behind',
     summary: 'After the drill, every standby catches up.',
     remedy: 'Check which primary the standby follows.',
-    notApplicable: ({ context }) =>
-      Object.keys(context.record.finalReads.standbyLacks ?? {}).length === 0 ? 'no standby was read' : null,
+    notApplicable: needsStandbyReads,
     find: ({ context }) =>
       Object.entries(context.record.finalReads.standbyLacks!).flatMap(([standby, { length }]) =>
         length === 0

@@ -15,6 +15,7 @@ import { rivalPeriods } from '../measure/metrics/roles.ts'
 import { acksBySide } from '../measure/metrics/split-brain.ts'
 import type { DrillRecord } from '../measure/record.ts'
 import { policy } from '../policy.ts'
+import { needsStandbyReads } from './evidence.ts'
 import { judgeDuplicates, noPartialWrites, wereRowsCounted } from './key-tables.ts'
 import { fail, noneOf, pass, passUnless, type Rule, unknown } from './rule.ts'
 
@@ -87,8 +88,7 @@ const standbysComplete: Rule = {
     'No standby lacks a write while it has a newer one. Such a write would be lost if that standby were promoted.',
   remedy: 'Rebuild the standby. Make a former primary rewind or resynchronize before it follows its successor.',
   excusedBy: [],
-  notApplicable: ({ context: { record } }) =>
-    Object.keys(record.finalReads.standbyLacks ?? {}).length === 0 ? 'no standby was read' : null,
+  notApplicable: needsStandbyReads,
   judge({ context: { record } }) {
     const { primary, standbyLacks = {} } = record.finalReads
     const kept = [...(record.markers ?? []), ...record.operations].filter(
