@@ -1,11 +1,10 @@
 // Evidence about an app's reads during and after an emulated database failover.
 import { isOfDatabase } from '#schema/faults/database-failover.ts'
-import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
-import type { ClientOperation } from './operations.ts'
+import { type ClientOperation, isAnsweredRead } from './operations.ts'
 
 type History = Readonly<{ record: DrillRecord; operations: readonly ClientOperation[] }>
 
@@ -22,8 +21,8 @@ export function hasCachedReads(history: History, fault: FaultRecord): boolean {
   if (history.record.stack.isAvailabilityOnly || fault.mode === undefined || fault.mode === 'read-only') return false
   const { fromMs, toMs } = downtimeOf(history, fault)
   return history.operations.some(
-    ({ kind, request, outcome, stale, intendedMs, doneMs }) =>
-      kind === 'read' && !isNamedRequest(request) && outcome === 'ok' && !stale && intendedMs > fromMs && doneMs < toMs,
+    (operation) =>
+      isAnsweredRead(operation) && !operation.stale && operation.intendedMs > fromMs && operation.doneMs < toMs,
   )
 }
 

@@ -1,4 +1,5 @@
 // Client operations with times in milliseconds since the drill's origin, small enough to keep nanosecond precision.
+import { isNamedRequest } from '#schema/load/http-template.ts'
 import { isTimeout, type Operation } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import type { FinalReads } from '#schema/record/final-reads.ts'
@@ -116,6 +117,11 @@ export function isAcked<Sent extends Pick<Operation, 'kind' | 'outcome'>>(
   operation: Sent,
 ): operation is Sent & { readonly outcome: 'ok' } {
   return operation.kind === 'write' && operation.outcome === 'ok'
+}
+
+/** Whether a read of a key succeeded. A named request reads no key. */
+export function isAnsweredRead({ kind, request, outcome }: ClientOperation): boolean {
+  return kind === 'read' && !isNamedRequest(request) && outcome === 'ok'
 }
 
 /** Returns the acknowledged writes, sorted by completion time. */

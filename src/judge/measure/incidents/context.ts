@@ -1,10 +1,9 @@
 // Indexes a history for the measurement of its incidents.
-import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import type { History } from '../history/history.ts'
-import { type AckedWrite, ackedWrites, type ClientOperation } from '../history/operations.ts'
+import { type AckedWrite, ackedWrites, type ClientOperation, isAnsweredRead } from '../history/operations.ts'
 import { increasing } from '../sorted.ts'
 import { faultEnds, faultSpans, timedFaults } from '../history/fault-spans.ts'
 import { type AreaAvailability, observeAvailability } from './availability.ts'
@@ -105,9 +104,7 @@ function blindReads(reads: readonly ClientOperation[], causes: readonly Cause[])
 
 /** Returns a function that gives an operation the outcome that counts for availability. */
 function availabilityOutcomes({ operations }: History, causes: readonly Cause[], voided: ReadonlySet<ClientOperation>) {
-  const reads = operations.filter(
-    ({ kind, request, outcome }) => kind === 'read' && !isNamedRequest(request) && outcome === 'ok',
-  )
+  const reads = operations.filter(isAnsweredRead)
   const blind = new Set(
     [...Map.groupBy(reads, ({ area }) => area).values()].flatMap((areaReads) => blindReads(areaReads, causes)),
   )
