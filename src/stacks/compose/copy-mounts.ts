@@ -10,7 +10,7 @@ import { isReservedLabel, serviceLabel } from '#schema/world/labels.ts'
 import { formatBytes } from '#schema/values.ts'
 import { lastLines } from '#util/child-process.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
-import { isWithinPath } from '#util/paths.ts'
+import { isWithinPath, outermostPaths } from '#util/paths.ts'
 import { type CopiedMount, copiesFolder } from './bind-mounts.ts'
 import { measureFiles } from './host-files.ts'
 import type { PrivateKey } from './private-keys.ts'
@@ -101,7 +101,7 @@ async function runScript(
 export async function copyMounts(request: CopyRequest): Promise<void> {
   const { mounts, emptied, freeBytes, isRemote } = request
   const paths = [...new Set(mounts.map(({ path }) => path))].filter(existsSync)
-  const sources = paths.filter((path) => !paths.some((other) => other !== path && isWithinPath(other, path)))
+  const sources = outermostPaths(paths)
   const excludes = emptied.map((path) => `--exclude=${argument(`${path.replaceAll(/[*?[\\]/g, '\\$&')}/*`)}`).join(' ')
   const sizes = await Array.fromAsync(sources, async (path) => {
     const { bytes, isPartial } = measureFiles(path, emptied)

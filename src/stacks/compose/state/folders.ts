@@ -2,7 +2,7 @@
 import { posix } from 'node:path'
 import { unescape } from 'node:querystring'
 import type { FileCounts, StateItem } from '#schema/record/app-state.ts'
-import { isWithinPath } from '#util/paths.ts'
+import { isWithinPath, outermostPaths } from '#util/paths.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { Listing } from './list-files.ts'
 
@@ -94,8 +94,7 @@ function findDatabases(comparison: Comparison, folder: string, paths: readonly s
   const databases = paths
     .filter((path) => comparison.before.files.get(path)!.database !== undefined)
     .map((path) => extentOf(comparison, folder, paths, path))
-  const distinct = [...new Set(databases)].toSorted()
-  return distinct.filter((path) => !distinct.some((other) => other !== path && isWithinPath(other, path)))
+  return outermostPaths([...new Set(databases)].toSorted())
 }
 
 /** @param paths the files that belong to `folder` */
