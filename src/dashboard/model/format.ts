@@ -1,7 +1,6 @@
 // Number formatting for the dashboard.
 
-export function formatMs(ms: number | null): string {
-  if (ms === null) return '–'
+export function formatMs(ms: number): string {
   return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`
 }
 
@@ -14,8 +13,7 @@ export function formatSpan(ms: number): string {
   return `${Math.floor(minutes / 60)} h ${minutes % 60} min`
 }
 
-export function formatBits(bitsPerSecond: number | null): string {
-  if (bitsPerSecond === null) return '–'
+export function formatBits(bitsPerSecond: number): string {
   if (bitsPerSecond >= 1e6) return `${(bitsPerSecond / 1e6).toFixed(1)} Mbit/s`
   if (bitsPerSecond >= 1e3) return `${Math.round(bitsPerSecond / 1e3)} kbit/s`
   return `${Math.round(bitsPerSecond)} bit/s`

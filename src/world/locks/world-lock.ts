@@ -204,7 +204,7 @@ function describeTakeover(world: string, owner: LockOwner): string {
   return `took over world ${world} from ${describeLockOwner(owner)}, which has died`
 }
 
-export function worldLockedError(world: string, owner: LockOwner | null): EnvironmentError {
-  const who = owner === null ? 'another command' : describeLockOwner(owner)
+export function worldLockedError(world: string, owner: LockOwner): EnvironmentError {
+  const who = describeLockOwner(owner)
   return new EnvironmentError(`world ${world} is locked by ${who}. Wait for it, stop it, or use --world NAME`)
 }
