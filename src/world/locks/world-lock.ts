@@ -131,13 +131,13 @@ export class WorldLock implements AsyncDisposable {
 
   /** Exchanges the creation lock for the WAN lock once the WAN runs. @throws EnvironmentError if that is taken */
   async attach(): Promise<void> {
-    const { world, say } = this.#options
+    const { world } = this.#options
     const deadline = performance.now() + attachWithinMs
     const acquire = (): Promise<WanLockAttempt> => this.#attempt(deadline - performance.now())
     // Retry, because the watchdog or a competing command may take the lock briefly.
     const attempt = await pollUntil(acquire, ({ taken }) => taken, attachWithinMs, pollIntervalMs)
     if (!attempt.taken) throw worldLockedError(world, attempt.holder)
-    if (attempt.from !== null && attempt.from.doing !== watchdogActivity) say(describeTakeover(world, attempt.from))
+    this.#reportTakeover(attempt.from)
     this.#follow(attempt.hold)
     await this.#releaseCreationLock()
   }
@@ -151,6 +151,11 @@ export class WorldLock implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release()
+  }
+
+  #reportTakeover(former: LockOwner | null): void {
+    const { world, say } = this.#options
+    if (former !== null && former.doing !== watchdogActivity) say(describeTakeover(world, former))
   }
 
   #follow(hold: WanLock): void {
@@ -179,7 +184,7 @@ export class WorldLock implements AsyncDisposable {
       const attempt = await this.#attempt(wanAnswersWithinMs).catch((): 'silent' => 'silent')
       if (typeof attempt === 'string') return attempt
       if (attempt.taken) {
-        if (attempt.from !== null && attempt.from.doing !== watchdogActivity) say(describeTakeover(world, attempt.from))
+        this.#reportTakeover(attempt.from)
         return attempt.hold
       }
       const { holder } = attempt
