@@ -173,6 +173,7 @@ export function formatFirstFew(items: readonly string[], count: number, type?: I
 }
 
 export const wasOrWere = (count: number): string => (count === 1 ? 'was' : 'were')
+export const itOrThem = (count: number): string => (count === 1 ? 'it' : 'them')
 
 /** Formats a limit without rounding away milliseconds: `8.824 s`, `215 ms`. */
 export function formatExactMs(ms: number): string {

@@ -3,7 +3,7 @@ import type { ClientOperation } from '#judge/measure/history/operations.ts'
 import { isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
 import { wasCut } from '#judge/measure/workloads/key-tables.ts'
 import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
-import { formatCount, formatList, formatMs } from '#schema/values.ts'
+import { formatCount, formatList, formatMs, wasOrWere } from '#schema/values.ts'
 import { evidenceOf, type Line, mostFrequentOf } from './logs.ts'
 import type { Outage } from './outage.ts'
 import { isWhileDown, type ServiceRoles, findServiceRoles } from './service-roles.ts'
@@ -30,7 +30,7 @@ export function describeAcceptance({ t0Ms }: Outage, subject: string, writes: Wr
   })
   const first = offsetOf(writes[0]!)
   const last = offsetOf(writes.at(-1)!)
-  const accepted = `${subject} ${writes.length === 1 ? 'was' : 'were'} accepted`
+  const accepted = `${subject} ${wasOrWere(writes.length)} accepted`
   if (first.side !== last.side) return `${accepted} from ${first.time} before the fault began until ${last.time} after`
   const times = new Set(first.side === 'before' ? [last.time, first.time] : [first.time, last.time])
   return `${accepted} ${[...times].join(' to ')} ${first.side} the fault began`

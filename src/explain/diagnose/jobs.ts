@@ -5,7 +5,7 @@ import { intervalMs } from '#judge/measure/services/dependencies.ts'
 import type { EffectResult } from '#judge/measure/workloads/effect.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatCount, formatList, formatMs } from '#schema/values.ts'
+import { formatCount, formatList, formatMs, itOrThem, wasOrWere } from '#schema/values.ts'
 import { jobsLostInCrash } from './crash.ts'
 import {
   asCauses,
@@ -132,7 +132,7 @@ const wereKilled = ({ fault, targets }: ServiceRoles, services: readonly string[
 /** The workers whose processes ended. A queue that has not noticed a kill may pass on jobs until the restart. */
 function findDeaths({ outage, roles }: Case) {
   const { record } = outage.context
-  const event = roles.targets.length === 1 ? 'was killed' : 'were killed'
+  const event = `${wasOrWere(roles.targets.length)} killed`
   if (wereKilled(roles, roles.workers)) return { services: roles.targets, untilMs: roles.backMs, event }
   const exits = exitsDuring(record, roles.fault).flatMap(({ container, atNs }) => {
     const service = roles.workers.find((name) => container.startsWith(`${name}.`))
@@ -211,7 +211,7 @@ const reserved: Finder = (drillCase, missing) => {
   if (death === undefined || queue === undefined || drillCase.effects.outstanding > 0) return undefined
   const { services, event } = death
   const jobs = held.filter(({ key }) => key in queue.rows)
-  const them = jobs.length === 1 ? 'it' : 'them'
+  const them = itOrThem(jobs.length)
   const summary = `${describeMissing(drillCase.outage, jobs)}. ${formatList(services)} ${event} before finishing ${them}. Later jobs are done and ${queue.name} still has ${them}, so the queue reserves ${them} for the dead worker`
   return { jobs, explanations: [{ summary, blame: { symptom: 'redelivered-late', services } }] }
 }
@@ -226,7 +226,7 @@ const diedWithWorker: Finder = (drillCase, missing) => {
   if (death === undefined || length === 0 || wasQueueKilled) return undefined
   const { services, event } = death
   const worker = formatList(services)
-  const them = held.length === 1 ? 'it' : 'them'
+  const them = itOrThem(held.length)
   const early = `${worker} acknowledges a job before it is done`
   // Only the queue's length distinguishes an early acknowledgment from a long lease.
   const conclusion =

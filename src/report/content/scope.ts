@@ -5,7 +5,7 @@ import { availableNsOf, type CaseResult, dataSetJournals, isMainFault, type Jour
 import { isOfWorker } from '#schema/journal/map.ts'
 import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatBytes, formatCount, formatFirstFew, formatList, formatMs, wasOrWere } from '#schema/values.ts'
+import { formatBytes, formatCount, formatFirstFew, formatList, formatMs, itOrThem, wasOrWere } from '#schema/values.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
 import { sum } from '#util/distribution.ts'
 import { firedrill } from '#world/host/checkout.ts'
@@ -168,7 +168,7 @@ function unselectedCases(cases: readonly CaseResult[]): readonly string[] {
   const byProvider = Map.groupBy(unselected, ({ provider }) => (provider?.selects === false ? provider.label : null))
   return [...byProvider].map(([provider, same]) => {
     const names = nameCases(same.map(({ name }) => name))
-    const them = same.length === 1 ? 'it' : 'them'
+    const them = itOrThem(same.length)
     return provider === null
       ? `This run left out ${names}. To include ${them}, run without a selection.`
       : `This run left out ${names}, which ${provider} does not document. To include ${them}, use \`--case\`.`
