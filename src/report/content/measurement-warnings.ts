@@ -2,7 +2,7 @@
 import type { AreaCollection, FaultRecord, Journal, Stall } from '#schema/journal/journal.ts'
 import { formatFaultPeriod } from '#judge/measure/format.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatCount, formatList, formatMs, wasOrWere } from '#schema/values.ts'
+import { formatCount, formatFirstFew, formatList, formatMs, wasOrWere } from '#schema/values.ts'
 import { sum } from '#util/distribution.ts'
 import { clockOf, type ReportClock } from '../format/clock.ts'
 import { busyMachineWarning } from '../format/format.ts'
@@ -27,10 +27,9 @@ function formatCountWithSpans(
   { span }: ReportClock,
 ): string {
   const own = spans.filter((candidate) => candidate.kind === kind)
-  const shown = own.slice(0, maxSpans).map(({ fromNs, toNs }) => span(fromNs, toNs))
-  const rest = own.length > maxSpans ? [`${own.length - maxSpans} more`] : []
+  const periods = own.map(({ fromNs, toNs }) => span(fromNs, toNs))
   const count = formatCount(counts[kind], 'operation')
-  return own.length === 0 ? count : `${count} (${[...shown, ...rest].join(', ')})`
+  return own.length === 0 ? count : `${count} (${formatFirstFew(periods, maxSpans)})`
 }
 
 /** Returns a message for each client area with missing, late, shed or duplicate operations. */

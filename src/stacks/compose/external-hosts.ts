@@ -1,4 +1,5 @@
 // Finds the real servers that a service with internet access could reach with the credentials in its environment.
+import { formatFirstFew } from '#schema/values.ts'
 import type { SourceFile } from '#stacks/plugin.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { findSecrets, redactor } from '#util/secrets.ts'
@@ -86,8 +87,7 @@ export function describeThirdParties(outline: Outline): string | null {
       }),
   )
   if (uses.length === 0) return null
-  const rest = uses.length - maxNamedUses
-  const listed = uses.slice(0, maxNamedUses).join(', ') + (rest > 0 ? ` and ${rest} more` : '')
+  const listed = formatFirstFew(uses, maxNamedUses)
   return `a drill has no internet access, so it cannot reach ${listed}. If a service calls such a host, ${firedrill} map tests what happens when it never answers.`
 }
 

@@ -72,7 +72,7 @@ test('init names the outside hosts that a compose file states, and only the vari
   const outline = await readOutline([path], { HOOK_URL: 'https://private.example/hook' })
   assert.match(
     describeThirdParties(outline)!,
-    /reach rates.example \(RATES_URL of db3\), the host in the variable HOOK_URL of db3\. /,
+    /reach rates.example \(RATES_URL of db3\) and the host in the variable HOOK_URL of db3\. /,
   )
 })
 
