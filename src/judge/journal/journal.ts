@@ -72,7 +72,7 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
     unverified: reasons.unverified,
     atLeast: reasons.atLeast,
     ...reportDetails(drill, reasons),
-    largestStoreBytes: record.evidence.largestStoreBytes,
+    largestStoreBytes: record.evidence.largestStoreBytes ?? 0,
   }
   if (analysis.regions !== undefined) journal.regions = analysis.regions
   if (context.tables !== undefined)

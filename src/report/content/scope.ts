@@ -274,7 +274,7 @@ function describeScope(...drills: readonly Journal[]): string | null {
   const clauses = [`The load had ${hasWrites && hasReads ? 'reads and writes' : onlyKind}`]
   if (hasWrites) clauses.push(`${formatCount(verified, 'write')} ${wasOrWere(verified)} verified`)
   if (faultMs > 0) clauses.push(`the longest fault lasted ${formatMs(faultMs)}`)
-  const bytes = Math.max(...journals.map(({ largestStoreBytes = 0 }) => largestStoreBytes))
+  const bytes = Math.max(...journals.map(({ largestStoreBytes }) => largestStoreBytes))
   if (bytes > 0) clauses.push(`the largest store had ${formatBytes(bytes)} on disk`)
   const last = clauses.pop()
   return clauses.length === 0 ? `${last}.` : `${clauses.join(', ')}, and ${last}.`

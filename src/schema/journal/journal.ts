@@ -488,8 +488,8 @@ const dataSetJournal = z.object({
   keyTables: z.object({ verified: z.array(z.string()), unverified: z.array(z.string()).readonly() }).optional(),
   /** Present if the drill has compared an app's pages and files after a failover or a restore. */
   state: stateReport.optional(),
-  /** The disk space of the largest store at the end of the load. Absent or 0 if none could be measured. */
-  largestStoreBytes: z.number().optional(),
+  /** The disk space of the largest store at the end of the load. It is 0 if none could be measured. */
+  largestStoreBytes: z.number(),
   /** The hosts outside the stack that its services tried to reach. */
   thirdParties: z.array(z.string()).readonly().optional(),
   /** Present if a client failed an emulated failover, or misbehaved in a map. */

@@ -22,7 +22,9 @@ void test('Gitea loses its repositories and its stores, and passes with the prin
 
 void test("Wagtail's volume of media is unverified until the printed block copies it", async (context) => {
   const app = new RealApp(context, 'wagtail')
-  const compose = app.read('compose.yaml').replace('    build: .\n', "    build: .\n    volumes: ['media:/srv/media']\n")
+  const compose = app
+    .read('compose.yaml')
+    .replace('    build: .\n', "    build: .\n    volumes: ['media:/srv/media']\n")
   app.write('compose.yaml', `${compose}volumes:\n  media:\n`)
   await app.firedrill(0, 'init')
   app.set('setup', app.example.setup)
