@@ -81,3 +81,10 @@ void test('a drill that failed before its fault reports only that failure', asyn
   assert.match(summary, /standby-starts .* keeps exiting/)
   assert.doesNotMatch(summary, /rto|acknowledged write|page|Region b ran/)
 })
+
+// Buildbot's lost master keeps its claim on the schedulers, so a master with another host name schedules no builds.
+void test('a worker that is idle in the second region is unverified, and one that works there is not', async () => {
+  const idle = await read(join(incidents, 'idle-twin'))
+  assert.match(idle.summary, /^UNKNOWN .* worker is unverified: worker kept using buildbot before the move/)
+  assert.match((await read(join(incidents, 'busy-twin'))).summary, /3 of 3 parts were verified/)
+})

@@ -3,7 +3,8 @@ import type { DrillRecord } from '#judge/measure/record.ts'
 import type { FileCounts, StateItem } from '#schema/record/app-state.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
-import { good, withEvidence, withObjectives, withoutWrites, withTopology } from './records.ts'
+import { good, withEvidence, withObjectives, withoutWrites, withStep, withTopology } from './records.ts'
+import { application, every, logs } from './services.ts'
 import {
   arrived,
   carts,
@@ -36,6 +37,15 @@ const withoutTwin = generated(compared([], [mail]), { firstRegionOnly: ['mail'] 
 const newestLost = uploadsWith({ ...arrived, total: 4, missing: 1, oldestLostMs: 3000 })
 const withCutCrawl = (record: DrillRecord): DrillRecord =>
   withEvidence(record, { appState: { ...record.evidence.appState!, isCutShort: true } })
+
+/** Adds a failover, after which the worker's twin logs a line in these seconds. */
+function withTwinLogging(seconds: readonly number[], originalSeconds: readonly number[] = []): DrillRecord {
+  const base = withStep(moved({ kind: 'service', service: 'worker', holder: 'worker', successor: 'worker-b' }), 2, {
+    action: 'failover',
+  })
+  const facts = { worker: logs(...originalSeconds), 'worker-b': { ...logs(...seconds), isStopped: true } }
+  return application({ 'worker-b>db': () => 40 }, facts, { base })
+}
 
 export const partExamples: Examples = {
   'parts-survive': [
@@ -82,6 +92,9 @@ export const partExamples: Examples = {
     isUnknown('a store that nothing used', moved(store('queue')), 'nothing shows that queue would survive'),
     passes('an optional cache', usedByApp(moved({ ...store('kv'), isOptionalCache: true }), 'kv'), 'the loss of kv'),
     passes('a replicated store', generated(compared([], [store('queue')]), { replicated: ['db', 'queue'] }), '1 of 1'),
+    isUnknown('a twin that keeps logging a new line', withTwinLogging(every(1, 31)), 'worker would survive'),
+    passes('a line that its original logged too', withTwinLogging(every(1, 31), [-5]), '2 of 2 parts'),
+    passes("a line of a twin's startup", withTwinLogging(every(1, 31, 38)), '2 of 2 parts'),
     fails('an unlogged table', moved(carts), 'db:carts was lost'),
     fails('a service that nothing replaces', withoutTwin, 'mail was lost'),
     passes('an accepted service', accepting(withoutTwin, 'mail'), 'accepts the loss of mail'),

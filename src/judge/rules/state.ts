@@ -55,10 +55,8 @@ function judgeMove(move: Move): Outcome | null {
   // The rules about outages judge an app that did not work at all.
   if (!isConclusive)
     return suspected.length === 0 ? null : unknown(`the app did not work${when}${describeCauses(move, 'It')}`)
-  const { named = [], unnamed = [] } = Object.groupBy(broken, (page) => (page.namedFolders ? 'named' : 'unnamed'))
-  const typical = 2 * named.length >= unnamed.length ? broken : unnamed
   const isCertain = ({ symptom }: JudgedPage): boolean => symptom.isCertain
-  const example = typical.find(isCertain) ?? broken.find(isCertain) ?? broken[0] ?? unanswered[0]
+  const example = broken.find(isCertain) ?? broken[0] ?? unanswered[0]
   if (example === undefined) return null
   const count = broken.length || unanswered.length
   const counted = `${count} of ${formatCount(pages.length, 'page')}`
@@ -166,6 +164,8 @@ const partsSurvive: Rule = {
     if (unverified.length > 0) return unknown(`nothing shows that ${nameAll(itemsOf(unverified))} would survive`)
     if (drill.context.stack.isAvailabilityOnly)
       return unknown('the workload has no write, so nothing shows that the database would survive')
+    if (verified.length + accepted.length < parts.length)
+      return { status: 'not-applicable', reason: 'other rules judge the parts that were not verified' }
     const count = `${verified.length} of ${formatCount(parts.length, 'part')} ${wasOrWere(verified.length)} verified`
     return pass(
       accepted.length === 0 ? count : `${count}, and the topology accepts the loss of ${nameAll(itemsOf(accepted))}`,

@@ -143,7 +143,7 @@ export class DependencyMap {
   }
 
   /** The services other than stores that no request can reach. */
-  get #unreachable(): readonly ObservedService[] {
+  get unreachable(): readonly ObservedService[] {
     const names = [...this.#services.keys()]
     const called = connectedTo([loadClients], names, (caller, callee) => this.between([caller], [callee]).length > 0)
     return [...this.#services.values()].filter(
@@ -154,7 +154,7 @@ export class DependencyMap {
   /** The services that use a store, but that no request can reach. */
   get workers(): readonly string[] {
     const stores = [...this.#services.keys()].filter((name) => this.isStore(name))
-    return this.#unreachable.map(({ name }) => name).filter((name) => this.between([name], stores).length > 0)
+    return this.unreachable.map(({ name }) => name).filter((name) => this.between([name], stores).length > 0)
   }
 
   /** The traffic from the load clients to an app. */
@@ -196,7 +196,7 @@ export class DependencyMap {
    */
   #workingAt(atMs: number): readonly string[] {
     const programOf = ({ name, product = name }: ObservedService): string => product
-    const workers = this.#unreachable.filter(({ isAppOrProxy }) => isAppOrProxy !== false)
+    const workers = this.unreachable.filter(({ isAppOrProxy }) => isAppOrProxy !== false)
     return workers.flatMap((service) =>
       [...this.#services.values()]
         .filter((callee) => programOf(callee) !== programOf(service))

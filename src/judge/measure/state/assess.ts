@@ -9,6 +9,7 @@ import { isWithinPath } from '#util/paths.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
+import { findTwinDifference } from './twin-work.ts'
 import { callersIn, edgesOf } from '#judge/measure/services/dependencies.ts'
 
 export interface Assessment {
@@ -58,6 +59,11 @@ function assessAbsent({ holder }: StateItem, record: DrillRecord): Assessment {
   // If a fault names the container itself, its absence is the fault, and other rules judge its return.
   const isTarget = record.faults.some((fault) => fault.kind.startsWith('container-') && hasTarget(fault, holder))
   return isTarget ? { state: 'incidental', evidence } : lost(evidence)
+}
+
+function assessService(item: StateItem, record: DrillRecord): Assessment {
+  const difference = findTwinDifference(item, record)
+  return difference === undefined ? verified(`${item.successor} runs without a new symptom`) : unverified(difference)
 }
 
 function assessDatabase({ stack, lost: lostWrites, lostMarkers }: History): Assessment {
@@ -133,7 +139,7 @@ function assessTransfer(item: StateItem, history: History): Assessment {
   const { kind, successor } = item
   if (kind === 'files') return assessFiles(item, history.record)
   if (successor === null) return assessAbsent(item, history.record)
-  if (kind === 'service') return verified(`${successor} runs`)
+  if (kind === 'service') return assessService(item, history.record)
   if (kind === 'table') return lost('a replica has no rows of an unlogged table')
   return assessStore(item, history.record)
 }

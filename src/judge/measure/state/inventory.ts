@@ -64,7 +64,7 @@ export function takeInventory(drill: Drill): readonly Part[] {
 /** The parts that keep a drill from passing until the topology says what becomes of them. */
 export function openPartsOf(parts: readonly Part[]): readonly Part[] {
   // Other rules report a database that has lost its writes, and a successor that does not recover.
-  const isJudgedElsewhere = ({ item }: Part): boolean =>
-    item.isDatabase || (item.kind === 'service' && item.successor !== null)
+  const isJudgedElsewhere = ({ item, state }: Part): boolean =>
+    item.isDatabase || (item.kind === 'service' && item.successor !== null && state === 'lost')
   return parts.filter((part) => ['lost', 'unverified'].includes(part.state) && !isJudgedElsewhere(part))
 }

@@ -27,7 +27,6 @@ function suggestForFiles({ location, item, isWanted }: Part, topology: Topology)
     return databases.length > 0 || isWanted ? ofDatabases : [accept(location, 'only if the app may discard the copy')]
   if (place === 'output')
     return [accept(location, 'only if the job may write other files; a key must be supplied instead')]
-  if (isDisposable(item) && !isWanted) return [accept(location, 'its name suggests that nobody needs this data')]
   return [{ list: 'copy', name: location }, ...ofDatabases]
 }
 
@@ -40,10 +39,11 @@ function suggest(part: Part, topology: Topology): readonly Entry[] {
   if (hasStopped(item, topology)) return []
   if (item.kind !== 'files' && item.successor === null)
     return [accept(location, 'only if the app can do without it; otherwise run it in every region')]
+  if (item.kind === 'service') return [accept(location, 'only if you have checked that it does its work in region b')]
   if (topology.secondRegion === undefined)
     return [accept(location, 'only if it may be lost; otherwise replicate it or back it up')]
-  if (item.kind === 'files') return suggestForFiles(part, topology)
   if (isDisposable(item) && !isWanted) return [accept(location, 'its name suggests that nobody needs this data')]
+  if (item.kind === 'files') return suggestForFiles(part, topology)
   if (item.isReplicable) return [{ list: 'replicate', name: location }]
   return [
     accept(location, 'only if it may be lost; otherwise give it a "url" to replicate it, or list it as "outside"'),
