@@ -385,7 +385,7 @@ export const entries: readonly Entry[] = [
   }),
   documents('left-behind', [], {
     verdict: 'fail',
-    caughtBy: /^parts-survive app:\/data, /,
+    caughtBy: /^parts-survive .*app:\/keys.* were lost/,
     why: 'Nothing copies the volumes. Region b lacks the archive and generates another key, but no page needs them.',
   }),
   documents(

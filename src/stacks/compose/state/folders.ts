@@ -134,7 +134,7 @@ function describeFolder(comparison: Comparison, folder: string, paths: readonly 
 }
 
 /**
- * Describes each of the `declared` paths, and then the other folders with files that the successor lacks. A file
+ * Describes each of the `declared` paths, and the other folders with files that the successor lacks. A file
  * belongs to the innermost of them.
  */
 export function compareFolders(comparison: Comparison, declared: readonly string[]): readonly Folder[] {
@@ -142,7 +142,7 @@ export function compareFolders(comparison: Comparison, declared: readonly string
   const findDeclared = innermostOf(declared)
   const loose = [...files.keys()].filter((path) => findDeclared(path) === undefined && !systemPath.test(path))
   const lost = loose.filter((path) => isLost(comparison, path))
-  const folders = [...declared, ...findUnits('/', lost, [...imagePaths, ...declared]).toSorted()]
+  const folders = [...declared, ...findUnits('/', lost, [...imagePaths, ...declared])].toSorted()
   const byFolder = Map.groupBy(files.keys(), innermostOf(folders))
   return folders.map((folder) => describeFolder(comparison, folder, byFolder.get(folder) ?? []))
 }
