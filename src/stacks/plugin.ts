@@ -67,7 +67,7 @@ export { proveWanPath } from '#chaos/proof/wan-path.ts'
 // Analysis.
 export type { Analysis, AnalysisInput, AnalyzedIncident } from '#judge/measure/analysis.ts'
 export { exitsOf } from '#judge/measure/history/exits.ts'
-export type { AckedWrite } from '#judge/measure/history/operations.ts'
+export { type AckedWrite, isAcked } from '#judge/measure/history/operations.ts'
 export type { DrillRecord } from '#judge/measure/record.ts'
 export { DependencyMap, type Edge, intervalMs } from '#judge/measure/services/dependencies.ts'
 export { isErrorLine } from '#judge/measure/services/error-lines.ts'

@@ -1,5 +1,6 @@
 // Decides what `up` and `run` do with an existing world. Pure. Data and active faults are discarded only with the
 // user's consent. Stopped and paused containers are resumed.
+import { formatCount } from '#schema/values.ts'
 import { firedrill } from './host/checkout.ts'
 
 export interface ExistingWorld {
@@ -60,7 +61,7 @@ export function describeNotReady(world: ExistingWorld, reason: string): string {
 
 /** Describes what removing the world would discard, e.g. "deletes 3 records". */
 export function describeDeletion({ records, faults }: ExistingWorld): string {
-  const many = records === null ? 'its data' : `${records} record${records === 1 ? '' : 's'}`
+  const many = records === null ? 'its data' : formatCount(records, 'record')
   return `deletes ${many}${faults === null || faults.length === 0 ? '' : ` and ends ${faults.join(', ')}`}`
 }
 

@@ -116,7 +116,7 @@ export const stateExamples: Examples = {
     fails(
       'lost settings, beside one lost upload',
       compared([photo, emptied, emptied, emptied], [uploads, keys], { loginError: 'status 500' }),
-      'A new login fails (status 500). The missing files are in app:/data/uploads. They may also need app:/etc/app.key',
+      'A new login fails (status 500). The missing files are in app:/data/uploads. They may need app:/etc/app.key',
     ),
     isUnknown('a page without an answer', compared([noAnswer]), 'got no usable answer'),
     isUnknown(

@@ -1,5 +1,5 @@
 // Reads and compares one data set's stores after a drill.
-import type { FinalStateReader } from '#stacks/plugin.ts'
+import { type FinalStateReader, isAcked } from '#stacks/plugin.ts'
 import { storeNames } from '#services/shared/reference/stores.ts'
 import { includesTarget } from '#schema/topology/service.ts'
 import { lastAcceptedLossEpoch } from '../analysis/accepted-loss.ts'
@@ -19,7 +19,7 @@ export async function prepareFinalReads(view: DataSetView): Promise<FinalStateRe
     const lost = lostRegions.flatMap((site) => storeNames.map((service) => ({ site, service })))
     const dormant = [...snapshot.sizes.dormant, ...lost]
     const running = (await world.containers()).filter(({ state }) => state === 'running').map(({ site }) => site)
-    const acked = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
+    const acked = operations.filter(isAcked)
     await using stores = new FinalStores({
       view: { ...view, topology: withoutDormant(topology, dormant) },
       drill,

@@ -42,8 +42,7 @@ export const nameOfPage = ({ name }: Pick<ComparedPage, 'name'>): string =>
 function describeCauses({ needed, suspected, loginError }: Move, subject: string): string {
   const sentences = loginError === undefined ? [] : [`A new login fails (${loginError})`]
   if (needed.length > 0) sentences.push(`The missing files are in ${nameAll(needed)}`)
-  if (suspected.length > 0)
-    sentences.push(`${subject} may ${needed.length > 0 ? 'also ' : ''}need ${nameAll(suspected, 'disjunction')}`)
+  if (suspected.length > 0) sentences.push(`${subject} may need ${nameAll(suspected, 'disjunction')}`)
   if (needed.length + suspected.length === 0)
     sentences.push("The data may be in the app's memory, or in a temporary folder")
   return sentences.map((sentence) => `. ${sentence}`).join('')

@@ -114,6 +114,11 @@ export function isDockerSocket({ type, source = '' }: Mount): boolean {
   return type === 'bind' && /(docker|containerd|podman)\.sock(\.raw)?$|^(\/var)?\/run\/?$/.test(source)
 }
 
+/** The named volumes and host paths to which a service can write. */
+export function writableSourcesOf({ volumes }: ComposeService): readonly string[] {
+  return volumes.flatMap(({ source, read_only: isReadOnly }) => (isReadOnly ? [] : (source ?? [])))
+}
+
 /** The container's side of its published and exposed ports. */
 export function statedPorts(service: ComposeService): readonly number[] {
   const stated = [service['ports'] ?? [], service['expose'] ?? []].flat() as (string | number | { target: number })[]

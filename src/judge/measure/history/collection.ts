@@ -5,6 +5,7 @@ import { areasOf } from '#schema/topology/layout.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { overlaps, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { formatCount } from '#schema/values.ts'
 import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
 import { failMissingRoutes } from './missing-routes.ts'
@@ -192,7 +193,7 @@ export function describeMissingOperations(
         ? missing
         : among.filter((deviation) => deviation.area === area).reduce((sum, deviation) => sum + deviation.count, 0)
     if (count === 0) return []
-    return [`${count} operation${count === 1 ? '' : 's'} from ${area}${reason === null ? '' : ` (${reason})`}`]
+    return [`${formatCount(count, 'operation')} from ${area}${reason === null ? '' : ` (${reason})`}`]
   })
   return parts.length === 0 ? null : `not collected: ${parts.join(', ')}`
 }

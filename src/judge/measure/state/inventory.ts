@@ -49,7 +49,7 @@ export function takeInventory(drill: Drill): readonly Part[] {
   const parts = drill.moves.flatMap((move) =>
     move.items.flatMap((item) => {
       const { state, evidence, isWanted } = withSymptoms(item, move, drill)
-      const when = move.command === 'failback' && !item.isDatabase ? 'in the failback, ' : ''
+      const when = move.command === 'failback' ? 'in the failback, ' : ''
       return state === 'incidental'
         ? []
         : { location: locationOf(item), item, state, evidence: when + evidence, isWanted }

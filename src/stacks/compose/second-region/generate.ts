@@ -3,7 +3,13 @@ import type { Dumps } from '#databases/replication.ts'
 import type { DatabaseUrl } from '#schema/topology/database-url.ts'
 import { type SecondRegion, twinOf } from '#schema/topology/second-region.ts'
 import { attachmentsOf } from '../addresses.ts'
-import { type ComposeProject, type ComposeService, composeService, otherNames } from '../compose-model.ts'
+import {
+  type ComposeProject,
+  type ComposeService,
+  composeService,
+  otherNames,
+  writableSourcesOf,
+} from '../compose-model.ts'
 
 export interface RegionPlan extends SecondRegion {
   /** The administrator's URL and the dump commands of each replicated store. */
@@ -45,9 +51,7 @@ const dependsOn = ({ depends_on: stated, links }: ComposeService): ComposeServic
  * run on a replica.
  */
 function fillsVolume({ services }: ComposeProject, { jobs }: RegionPlan, job: string): boolean {
-  const written = services[job]!.volumes.flatMap(({ source, read_only: isReadOnly }) =>
-    isReadOnly ? [] : (source ?? []),
-  )
+  const written = writableSourcesOf(services[job]!)
   return Object.entries(services).some(
     ([name, { volumes, volumes_from: lenders }]) =>
       !jobs.includes(name) &&

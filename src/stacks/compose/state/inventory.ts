@@ -8,7 +8,7 @@ import { acceptedPathsOf } from '#schema/topology/accept.ts'
 import { maxDataAgeMs, regionA, regionB, twinOf } from '#schema/topology/second-region.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { isWithinPath } from '#util/paths.ts'
-import { otherNames } from '../compose-model.ts'
+import { otherNames, writableSourcesOf } from '../compose-model.ts'
 import { type Definition, reloadDefinition } from '../definition.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
 import { defaultPortOf } from '../recognize.ts'
@@ -48,6 +48,9 @@ export const displacingKinds = new Set([
 /** The kinds of service whose state describes the cluster, and not the app. */
 const coordinators = new Set<string | undefined>(['coordinator', 'sentinel', 'etcd'])
 
+/** Other rules judge a service that keeps restarting. */
+const runningStates = new Set<string | undefined>(['running', 'restarting'])
+
 const isStore = ({ product, role }: Instance): boolean => role === 'replica' || product !== undefined
 
 async function findServing(world: ComposeWorld, record: DrillRecord): Promise<readonly Instance[]> {
@@ -58,8 +61,7 @@ async function findServing(world: ComposeWorld, record: DrillRecord): Promise<re
   return instances.filter((instance) => {
     const { site, service, role } = instance
     if (site === null || role === 'job' || instance.isGenerated) return false
-    // Other rules judge a service that keeps restarting.
-    if (!['running', 'restarting'].includes(findContainer(containers, instance)?.state ?? '')) return false
+    if (!runningStates.has(findContainer(containers, instance)?.state)) return false
     if (secondRegion !== undefined) return site === primary || secondRegion.firstRegionOnly.includes(instance.source)
     return !active.some(
       (fault) => hasTarget(fault, service) || fault.isolatedAreas.some((area: string) => area === site),
@@ -98,14 +100,12 @@ function findSuccessor(lost: Instance, serving: readonly Instance[], namesOf: Na
 /** The mounts whose contents can change: the writable ones, and those that a job fills. */
 async function listMounts(world: ComposeWorld, definition: Definition, instance: Instance): Promise<readonly Mount[]> {
   const { outline, settings, topology } = definition
-  const volumesOf = ({ source }: Instance) => outline.services.get(source)!.volumes
-  const outputs = topology.instances
-    .filter(({ role }) => role === 'job')
-    .flatMap(volumesOf)
-    .flatMap(({ source, read_only: isReadOnly }) => (isReadOnly ? [] : (source ?? [])))
+  const serviceOf = ({ source }: Instance) => outline.services.get(source)!
+  const jobs = topology.instances.filter(({ role }) => role === 'job')
+  const outputs = jobs.map(serviceOf).flatMap(writableSourcesOf)
   const { mounts } = await world.storageOf(instance)
   return mounts.flatMap(({ path, volume, isWritable }): Mount | [] => {
-    const source = volumesOf(instance).find(({ target }) => target === path)?.source
+    const source = serviceOf(instance).volumes.find(({ target }) => target === path)?.source
     if (path === clockFolder) return []
     if (volume.includes(addedVolumePrefix)) return { path, source, place: 'container' }
     if (settings.outside.includes(source!)) return { path, source, place: 'shared' }
