@@ -43,7 +43,7 @@ test('removes a world with data only with consent', () => {
     assert.equal(plan.does, 'refuse')
     assert.match(
       plan.does === 'refuse' ? plan.why : '',
-      /deletes (\d+ records|its data).*: \.\/firedrill up --recreate --world x$/,
+      /deletes ([\d,]+ records|its data).*: \.\/firedrill up --recreate --world x$/,
     )
     assert.equal(planStartup(existing, true).does, 'create')
   }
@@ -78,7 +78,7 @@ test('refuses a world with an active fault, and suggests both heal and recreate'
   assert.equal(plan.does, 'refuse')
   assert.match(
     plan.does === 'refuse' ? plan.why : '',
-    /^it has region-freeze of region c \(id manual\.f1\); heal it: \.\/firedrill fault heal --world x; or recreate it, which deletes 2003 records and ends region-freeze/,
+    /^it has region-freeze of region c \(id manual\.f1\); heal it: \.\/firedrill fault heal --world x; or recreate it, which deletes 2,003 records and ends region-freeze/,
   )
 })
 
