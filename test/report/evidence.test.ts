@@ -88,3 +88,10 @@ void test('a worker that is idle in the second region is unverified, and one tha
   assert.match(idle.summary, /^UNKNOWN .* worker is unverified: worker kept using buildbot before the move/)
   assert.match((await read(join(incidents, 'busy-twin'))).summary, /3 of 3 parts were verified/)
 })
+
+// A lost Graphile Worker leaves its named queue locked for hours. Its twin polls the database, but gets no job.
+void test('a worker that only polls in the second region is unverified', async () => {
+  const locked = await read(join(incidents, 'locked-queue'))
+  assert.match(locked.summary, /^UNKNOWN .* worker is unverified: worker kept logging .*Completed task/)
+  assert.doesNotMatch((await read(join(incidents, 'unlocked-queue'))).summary, /worker is unverified/)
+})

@@ -3,7 +3,7 @@
 import { DependencyMap, edgesOf, findRecurringUse, totalOf } from '#judge/measure/services/dependencies.ts'
 import { messageOfLine, mostTelling } from '#judge/measure/services/error-lines.ts'
 import { countLines, isAccepted, kindsOf, searchIn, templatesOf } from '#judge/measure/services/log-kinds.ts'
-import { countRounds, silenceMs } from '#judge/measure/services/recurrence.ts'
+import { countRounds, longestGapMs, silenceMs } from '#judge/measure/services/recurrence.ts'
 import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
 import type { ObservedService } from '#schema/record/service-recovery.ts'
@@ -23,23 +23,38 @@ interface Takeover {
   readonly served: Span
 }
 
-/** Requests verify a service that they reach, but only its own calls show that a worker does anything. */
-function findIdleness({ record: { evidence }, original, twin, disturbedMs, served }: Takeover): string | undefined {
-  const { unreachable } = new DependencyMap(evidence.services!.services, evidence.traffic ?? [])
-  if (!unreachable.includes(original)) return undefined
+/** The end of the twin's service, in which something that recurred at these times should have happened again. */
+function latestIn(served: Span, timesMs: readonly number[]): Span {
+  return { ...served, fromMs: served.toMs - silenceMs(timesMs.slice(-policy.minRounds)) }
+}
+
+function findMissingCalls({ record: { evidence }, original, twin, disturbedMs, served }: Takeover): string | undefined {
   const callsOf = ({ name }: ObservedService) => edgesOf(evidence).filter(({ caller }) => caller === name)
   for (const [port, edges] of Map.groupBy(callsOf(original), (edge) => edge.port)) {
     const use = findRecurringUse(original, edges, disturbedMs)
     if (use === null) continue
-    const latest = {
-      ...served,
-      fromMs: served.toMs - silenceMs(use.used.slice(-policy.minRounds).map(({ endMs }) => endMs)),
-    }
+    const latest = latestIn(
+      served,
+      use.used.map(({ endMs }) => endMs),
+    )
     const calls = callsOf(twin).filter((edge) => edge.port === port)
     if (totalOf(calls, use.counter, latest) === 0)
       return `${original.name} kept using ${edges[0]!.callee} before the move, but ${twin.name} does not`
   }
   return undefined
+}
+
+/** A worker that gets no jobs may keep polling, but no longer logs them. */
+function findMissingLine({ original, twin, disturbedMs, served }: Takeover): string | undefined {
+  const inTwin = searchIn([twin])
+  const line = kindsOf(templatesOf(original)).find((kind) => {
+    const timesMs = kind.bursts.map(([atMs]) => atMs).filter((atMs) => atMs < disturbedMs)
+    const gapMs = longestGapMs(timesMs.slice(-policy.latestUses))
+    const wasRecurring =
+      timesMs.length >= policy.latestUses && disturbedMs - timesMs.at(-1)! <= policy.jitterFactor * gapMs
+    return wasRecurring && !inTwin(kind).some(([atMs]) => isWithin(atMs, latestIn(served, timesMs)))
+  })
+  return line && `${original.name} kept logging ${quoteOutput(messageOfLine(line.text))}, but ${twin.name} does not`
 }
 
 function findNewLine({ record, original, twin, disturbedMs, served }: Takeover): string | undefined {
@@ -69,5 +84,8 @@ export function findTwinDifference({ holder, successor }: StateItem, record: Dri
   const toMs = Math.min(observed.toMs, next ? sinceMs(originNs, next.fromNs) : Infinity)
   const served = { fromMs: sinceMs(originNs, move.toNs), toMs }
   const takeover = { record, original, twin, disturbedMs: sinceMs(originNs, first.fromNs), served }
-  return findIdleness(takeover) ?? findNewLine(takeover)
+  // Requests verify a service that they reach, but only its own activity shows that a worker does anything.
+  const { unreachable } = new DependencyMap(evidence.services!.services, evidence.traffic ?? [])
+  const checks = unreachable.includes(original) ? [findMissingCalls, findMissingLine, findNewLine] : [findNewLine]
+  return checks.map((check) => check(takeover)).find(Boolean)
 }
