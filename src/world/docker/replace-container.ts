@@ -1,5 +1,6 @@
 // Replaces a stopped container with a new one from its image, as `docker compose up --force-recreate` does.
 import type Dockerode from 'dockerode'
+import { isWithin } from '#schema/nanoseconds.ts'
 import { type Target, targetName } from '#schema/topology/service.ts'
 import { createFromSpec, specOf } from '../reset/container-spec.ts'
 import type { LogRequest } from '../running-world.ts'
@@ -57,6 +58,6 @@ export class ContainerReplacer {
 
   replayLog(target: Target, { fromMs, toMs, onLine }: LogRequest): void {
     for (const { wallMs, text } of this.#formerLogs.get(targetName(target)) ?? [])
-      if (wallMs >= fromMs && wallMs < toMs) onLine(wallMs, text)
+      if (isWithin(wallMs, { fromMs, toMs })) onLine(wallMs, text)
   }
 }
