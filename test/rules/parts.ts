@@ -77,6 +77,11 @@ export const partExamples: Examples = {
 
     passes('a key outside the volumes', moved(keys), '1 of 1 part'),
     isUnknown('that key, and a broken page', generated(compared([page({ status: 500 })], [keys])), 'app:/etc/app.key'),
+    isUnknown(
+      'a folder named cache, and a crawl that was cut short',
+      withCutCrawl(moved({ ...keys, path: '/srv/cache' })),
+      'app:/srv/cache',
+    ),
     isUnknown('that key, and a crawl that was cut short', withCutCrawl(moved(keys)), 'app:/etc/app.key'),
     fails(
       'an upload outside the volumes that a page needs',

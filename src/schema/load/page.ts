@@ -1,4 +1,4 @@
-// What a drill records of an app's response. `src/judge/measure/pages/compare.ts` interprets it.
+// The recorded form of an app's response. `src/judge/measure/pages/compare.ts` interprets it.
 import { z } from 'zod'
 
 /** Stands for a key that firedrill wrote. */

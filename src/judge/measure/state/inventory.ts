@@ -18,9 +18,9 @@ export interface Part {
 /** Why a part that stayed behind may matter, although no page names one of its files. */
 function findDoubt(item: AssessedItem, move: Move, { context: { record } }: Drill): string | undefined {
   if (move.suspected.includes(item)) return 'the requests that failed may need it'
-  if (!move.leftBehind.includes(item)) return undefined
-  if (record.runbook.objectives.sessions !== undefined && move.loggedOut.length > 0) return 'the sessions may need it'
-  if (item.place === 'container' && record.evidence.appState!.isCutShort)
+  const lostSessions = record.runbook.objectives.sessions !== undefined && move.loggedOut.length > 0
+  if (lostSessions && move.leftBehind.includes(item)) return 'the sessions may need it'
+  if (item.kind === 'files' && item.assessment.state === 'incidental' && record.evidence.appState!.isCutShort)
     return 'the app answered too few requests to show whether a page needs it'
   return undefined
 }

@@ -23,7 +23,7 @@ interface Takeover {
   readonly served: Span
 }
 
-/** The end of the twin's service, in which something that recurred at these times should have happened again. */
+/** The last part of `served`. It is long enough that an event which recurred at these times must occur in it. */
 function latestIn(served: Span, timesMs: readonly number[]): Span {
   return { ...served, fromMs: served.toMs - silenceMs(timesMs.slice(-policy.minRounds)) }
 }
