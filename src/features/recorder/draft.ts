@@ -2,6 +2,7 @@
 import { escapeDollars } from '#util/json-strings.ts'
 import { isPlaceholder } from '#util/secret-patterns.ts'
 import { isDistinctive } from '#util/secrets.ts'
+import { memoize } from '#util/memoize.ts'
 import { createdIdsOf } from './changes.ts'
 import { completesItem, Correlator, type Supplier } from './correlate.ts'
 import {
@@ -10,7 +11,6 @@ import {
   cookiesSetBy,
   type Exchange,
   isReading,
-  memoize,
   type NamedValue,
   type Recording,
   sends,

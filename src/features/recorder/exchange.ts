@@ -6,6 +6,7 @@ import type { HttpResponse } from '#drivers/attempt.ts'
 import { maxResponseBytes } from '#util/attempt.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import { parseJson } from '#util/parse-json.ts'
+import { memoize } from '#util/memoize.ts'
 
 export interface RecordedFile {
   readonly filename: string
@@ -73,15 +74,6 @@ export function isWorthKeeping(method: string, mediaType: string, length: number
 /** The part of a response that is searched. */
 export function searchedTextOf(mediaType: string, content: Buffer | string): string {
   return isBinary(mediaType) || content.length > maxResponseBytes ? '' : content.toString()
-}
-
-/** Computes a fact about each object only once. Every draft asks again, and parsing a page takes milliseconds. */
-export function memoize<Key extends object, Fact>(compute: (key: Key) => Fact): (key: Key) => Fact {
-  const facts = new WeakMap<Key, Fact>()
-  return (key) => {
-    if (!facts.has(key)) facts.set(key, compute(key))
-    return facts.get(key)!
-  }
 }
 
 /** Parses the fields of a form. Undefined unless the body is a valid form. */

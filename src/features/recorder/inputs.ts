@@ -1,6 +1,7 @@
 // Classifies the values of a recording by the inputs of the app's pages, which say more than a field's name.
 import { selectElements } from '#util/html.ts'
-import { bodyValuesOf, memoize, type NamedValue, type Recording, urlPartsOf } from './exchange.ts'
+import { memoize } from '#util/memoize.ts'
+import { bodyValuesOf, type NamedValue, type Recording, urlPartsOf } from './exchange.ts'
 
 interface Input extends NamedValue {
   readonly isPassword: boolean

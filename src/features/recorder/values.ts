@@ -4,7 +4,8 @@ import { extract } from '#drivers/http/messages.ts'
 import type { ValueSource } from '#schema/load/http-template.ts'
 import { selectElements } from '#util/html.ts'
 import { secrecyOf } from '#util/secret-patterns.ts'
-import { cookiesSetBy, type Exchange, jsonValuesOf, memoize, type NamedValue, redirectOf } from './exchange.ts'
+import { memoize } from '#util/memoize.ts'
+import { cookiesSetBy, type Exchange, jsonValuesOf, type NamedValue, redirectOf } from './exchange.ts'
 
 export const isUuid = (value: string): boolean => /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(value)
 

@@ -1,6 +1,7 @@
 // Measures the cells of one case of a map (contributing/resilience-map.md).
 import { responseChangesOf } from '#judge/measure/pages/under-load.ts'
 import { type FaultRecord, isUnproven } from '#schema/journal/journal.ts'
+import { memoize } from '#util/memoize.ts'
 import {
   type Behavior,
   mapPlanOf,
@@ -247,13 +248,8 @@ function hasImproved({ name, cells, isNeededToStart }: MapRow, savedMap: SavedMa
   return cells.some(({ request, range }) => range && isWorse(worstAllowed(saved[request] ?? 'ok'), range[1]))
 }
 
-const rows = new WeakMap<Drill, MeasuredRow | undefined>()
-
 /** The row of one case, which several rules need. Undefined unless the drill is a case of a map. */
-export function rowOf(drill: Drill): MeasuredRow | undefined {
-  if (!rows.has(drill)) rows.set(drill, measureRow(drill))
-  return rows.get(drill)
-}
+export const rowOf = memoize(measureRow)
 
 function measureRow(drill: Drill): MeasuredRow | undefined {
   const { context } = drill
