@@ -16,7 +16,7 @@ const connectionErrors =
  * etcd, and the sentences between Python's stack traces.
  */
 const harmlessPhrases =
-  /(error|exception|fail)\w*"?[=:] ?(0(?![\w.])|null|<?nil|none|false|""|\[\])|\b(0|no|without) (error|fail)\w*|timeout\w*"?[=:] ?\d|\bfailure:<|.*the above exception.*/gi
+  /(error|exception|fail)\w*"?[=:] ?(0(?![\w.])|null|<?nil|none|false|""|\[\])|\b(0|no|without) (error|fail)\w*|timeout\w*"?[=:] ?\d|\bfailure:<|^.*the above exception.*/gi
 /** A count of errors may be a total since the start. */
 const errorCounts = /\b(errors|exceptions|failures)"?[=:] ?\d+|\bfailed(=|": ?)\d+|\d+ (errors|failures)|, \d+ failed/gi
 

@@ -1,7 +1,9 @@
 // Groups the templates of the services' logs into kinds of line, which are compared with those of a healthy period.
+import type { Span } from '#schema/nanoseconds.ts'
 import { detailedTemplateOf, templateOf } from '#schema/record/log-template.ts'
 import type { LogTemplate, ObservedService } from '#schema/record/service-recovery.ts'
 import type { AcceptSettings } from '#schema/topology/accept.ts'
+import { memoize } from '#util/memoize.ts'
 import { policy } from '../../policy.ts'
 import { isErrorLine, messageOfLine } from './error-lines.ts'
 
@@ -29,21 +31,20 @@ function keyOf({ text }: LogTemplate): string {
  * Gives each template of a log two keys. The loose one lacks the words that the log has only for a moment, because they
  * may be random, like an ID without digits.
  */
-function withKeys(log: readonly LogTemplate[]) {
+const withKeys = memoize((log: readonly LogTemplate[]) => {
   const keyed = log
     .filter(({ bursts }) => bursts.length > 0)
     .map((template) => ({ ...template, exact: keyOf(template) }))
-  const uses = keyed.flatMap(({ exact, bursts }) =>
-    [...exact.matchAll(words)].map(([word]) => ({ word, fromMs: bursts[0]![0], toMs: bursts.at(-1)![0] })),
-  )
-  const lasting = new Set<string>()
-  for (const [word, spans] of Map.groupBy(uses, (use) => use.word)) {
-    const lengthMs = Math.max(...spans.map(({ toMs }) => toMs)) - Math.min(...spans.map(({ fromMs }) => fromMs))
-    if (lengthMs > policy.windowMs) lasting.add(word)
-  }
-  const loosen = (key: string) => key.replaceAll(words, (word) => (lasting.has(word) ? word : '#'))
+  const spans = new Map<string, Span>()
+  for (const { exact, bursts } of keyed)
+    for (const word of exact.match(words) ?? []) {
+      const { fromMs = Infinity, toMs = -Infinity } = spans.get(word) ?? {}
+      spans.set(word, { fromMs: Math.min(fromMs, bursts[0]![0]), toMs: Math.max(toMs, bursts.at(-1)![0]) })
+    }
+  const isLasting = ({ fromMs, toMs }: Span): boolean => toMs - fromMs > policy.windowMs
+  const loosen = (key: string) => key.replaceAll(words, (word) => (isLasting(spans.get(word)!) ? word : '#'))
   return keyed.map((template) => ({ ...template, loose: loosen(template.exact) }))
-}
+})
 
 function burstsOf(templates: readonly LogTemplate[]): readonly Burst[] {
   return templates.flatMap(({ bursts }) => bursts).toSorted(([leftMs], [rightMs]) => leftMs - rightMs)
