@@ -74,7 +74,7 @@ export const secondRegionEntries: readonly Entry[] = [
   }),
   recoveryPlan('complete', {
     verdict: 'pass',
-    why: 'The plan fences region a, promotes the replica, starts every service, and moves the users.',
+    why: 'The plan fences region a, promotes the replica, starts every service, and moves the users. The app then updates an old row.',
   }),
   recoveryPlan('no-fence', {
     verdict: 'fail',
@@ -115,6 +115,11 @@ export const secondRegionEntries: readonly Entry[] = [
     verdict: 'unknown',
     caughtBy: /^parts-survive .*db:recipients/,
     why: 'A script deletes the rows of a table that no request uses. The server cannot tell that from the work of the app.',
+  }),
+  recoveryPlan('updated-rows', {
+    verdict: 'unknown',
+    caughtBy: /^parts-survive (?!.*db:starts).*db:recipients/,
+    why: 'A script overwrites a row that no request uses. The app updates a row of another table when it starts.',
   }),
   standby('idle', 'none', {
     verdict: 'pass',

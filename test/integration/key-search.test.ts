@@ -142,6 +142,13 @@ test('the search for keys in Postgres', async (context) => {
       partial: false,
       deleted: true,
     })
+
+    const suspected = samples.map((sample) => ({ ...sample, suspects: sample.digests.slice(0, 1) }))
+    const changed = await tables.findLost(suspected.filter(({ name }) => ['kept', 'updated'].includes(name)))
+    assert.deepEqual(
+      changed.map(({ name, mayHaveChanged }) => [name, mayHaveChanged]),
+      [['updated', true]],
+    )
   })
 
   await context.test('can begin on a standby', async () => {

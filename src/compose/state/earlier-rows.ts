@@ -1,6 +1,7 @@
 // Finds the tables that lack rows after a restore or a team's recovery plan, even if they hold none of the drill's keys.
 import { type TableSample, tableSamples } from '#schema/load/key-tables.ts'
-import type { Area } from '#schema/topology/sites.ts'
+import type { SingleStep } from '#schema/runbook/runbook.ts'
+import type { Area, Region } from '#schema/topology/sites.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { ComposeWorld } from '../health.ts'
 import type { Succession } from './inventory.ts'
@@ -10,17 +11,29 @@ const timeoutMs = 180_000
 const reportedWithinMs = 11_000
 const intervalMs = 1000
 
-const isSameTable = (left: TableSample, right: TableSample): boolean =>
-  left.store === right.store && left.table === right.table
+function digestsIn(samples: readonly TableSample[], { store, table }: TableSample): readonly string[] | undefined {
+  return samples.find((other) => other.store === store && other.table === table)?.digests
+}
 
 /**
  * Follows a few rows of each table. A row that was the same before the load and before the fault is in every backup
  * that was made between them, so no RPO allows its loss.
+ *
+ * The app may update such a row, but a server does not tell who has done so. The rows are therefore also read around
+ * each series of the user's commands, and those that changed meanwhile are suspects.
  */
 export class EarlierRows {
   readonly #world: ComposeWorld
   readonly #succession: Succession
+  /** The site whose load client reads the rows. */
+  #site: Area | Region | undefined
   #samples: readonly TableSample[] | undefined
+  /** The rows before the commands whose effect is not known yet. A table that it lacks counts as unchanged until then. */
+  #beforeCommands: readonly TableSample[] | undefined = []
+  #hasUnreadCommands = false
+  #followsCommand = false
+  #runningCommands = 0
+  #begunCommands = 0
 
   constructor(world: ComposeWorld, succession: Succession) {
     this.#world = world
@@ -29,27 +42,68 @@ export class EarlierRows {
 
   /** The first call chooses the rows. A later one drops those that have changed. */
   async sample(area: Area): Promise<void> {
-    const current = await this.#call(area, 'samples', {})
+    this.#site = (await this.#succession.findStoreClient?.()) ?? area
+    const current = await this.#call('samples')
     this.#samples = (this.#samples ?? current).flatMap((sample) => {
-      const present = current.find((other) => isSameTable(other, sample))?.digests ?? []
-      const digests = sample.digests.filter((digest) => present.includes(digest))
-      return digests.length === 0 ? [] : { ...sample, digests }
+      const digests = sample.digests.filter((digest) => digestsIn(current, sample)?.includes(digest))
+      return digests.length === 0 ? [] : { ...sample, digests, suspects: [] }
     })
   }
 
+  /** A step waits for a reading only if the stores have answered since the latest fault, because they may be down. */
+  async watch({ fault, action, exec, http, manual, 'wait-for': awaited }: SingleStep): Promise<Disposable> {
+    // A probe may be waiting for a script that has returned early.
+    const isProbe = awaited !== undefined && awaited.event === undefined
+    this.#followsCommand = (exec ?? http ?? manual) !== undefined || (isProbe && this.#followsCommand)
+    if (fault !== undefined) this.#beforeCommands ??= []
+    if (action?.kind === 'failover') this.#site = this.#succession.failoverClient ?? this.#site
+    if (!this.#followsCommand) {
+      void this.#findSuspects()
+      return { [Symbol.dispose]: () => void this.#findSuspects() }
+    }
+    this.#begunCommands++
+    this.#runningCommands++
+    this.#hasUnreadCommands = true
+    this.#beforeCommands ??= await this.#call('samples').catch(() => [])
+    return { [Symbol.dispose]: () => void this.#runningCommands-- }
+  }
+
   async findLost(area: Area, signal: AbortSignal): Promise<readonly TableSample[]> {
+    this.#site = (await this.#succession.findStoreClient?.()) ?? area
+    if (this.#hasUnreadCommands) this.#markSuspects(await this.#call('samples'))
     let samples = this.#samples ?? []
     const poll = async (): Promise<readonly string[]> => {
-      samples = await this.#call(area, 'lost', { samples })
+      samples = await this.#call('lost', { samples })
       return samples.map(({ name }) => name)
     }
     await waitUntil(poll, reportedWithinMs, signal, () => {}, intervalMs)
     return samples
   }
 
-  async #call(area: Area, name: string, body: object): Promise<readonly TableSample[]> {
+  /** If the reading fails or a further command begins, a later reading covers these commands too. */
+  async #findSuspects(): Promise<void> {
+    if (!this.#hasUnreadCommands || this.#runningCommands > 0) return
+    const begun = this.#begunCommands
+    const current = await this.#call('samples').catch(() => undefined)
+    if (current === undefined || begun !== this.#begunCommands || !this.#hasUnreadCommands) return
+    this.#markSuspects(current)
+    this.#hasUnreadCommands = false
+    this.#beforeCommands = undefined
+  }
+
+  /** A table without rows has no suspects, because a later command may restore it. */
+  #markSuspects(current: readonly TableSample[]): void {
+    this.#samples = this.#samples?.map((sample) => {
+      const before = digestsIn(this.#beforeCommands ?? [], sample) ?? sample.digests
+      const after = digestsIn(current, sample) ?? before
+      const isSuspect = (digest: string): boolean =>
+        sample.suspects!.includes(digest) || (before.includes(digest) && !after.includes(digest))
+      return { ...sample, suspects: sample.digests.filter(isSuspect) }
+    })
+  }
+
+  async #call(name: string, body: object = {}): Promise<readonly TableSample[]> {
     const call = { method: 'POST', path: `/tables/${name}`, body, reply: tableSamples, timeoutMs } as const
-    const site = (await this.#succession.findStoreClient?.()) ?? area
-    return (await this.#world.gateway.control(`client.${site}`, call)).samples
+    return (await this.#world.gateway.control(`client.${this.#site}`, call)).samples
   }
 }

@@ -72,7 +72,9 @@ export interface Succession {
   findStoppedSuccessor?(holder: Instance, name: string, namesOf: NamesOf): Promise<StateItem['stoppedSuccessor']>
   /** The region whose load client reaches the stores that serve. By default, any does. */
   findStoreClient?(): Promise<Region>
-  /** Set if a failover runs the user's own commands, which may delete rows. */
+  /** The region whose load client reaches the stores that a failover is promoting. */
+  readonly failoverClient?: Region
+  /** Set if a failover runs the user's own commands, which may change or delete rows. */
   readonly mayLoseRows?: boolean
   readonly copies?: FileCopies
 }

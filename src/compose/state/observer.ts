@@ -134,6 +134,10 @@ class StateObservation implements Observation {
     })
   }
 
+  async watchStep(step: SingleStep): Promise<Disposable | undefined> {
+    return this.#earlierRows?.watch(step)
+  }
+
   /** Compares the state before the heal, which may return the traffic to the containers that have it. */
   readBeforeHeal(latest: DrillRecord, id: string): Promise<Evidence> {
     const record = this.#withEarlierSteps(latest)

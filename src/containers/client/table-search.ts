@@ -140,13 +140,17 @@ export class KeyTables {
     await this.#forEachTable(async ({ store, table, name }, { changes, digestQuery }, select) => {
       const sample = samples.find((other) => other.store === store && other.table === table)
       if (sample === undefined) return
-      const { digests } = sample
-      const query = digestQuery(`WHERE digest IN ('${digests.join("', '")}') LIMIT ${digests.length}`)
+      const { digests, suspects = [] } = sample
+      async function hasAtLeast(count: number, wanted: readonly string[]): Promise<boolean> {
+        const query = digestQuery(`WHERE digest IN ('${wanted.join("', '")}') LIMIT ${count}`)
+        return count === 0 || (await select(query, name)).length === count
+      }
       const mayHaveChanged = changes === undefined || changes.deleted > 0
       // An update explains one missing row. If rows may also have been deleted, at least one must be left.
       const required = Math.max(digests.length - (changes?.updated ?? Infinity), Number(mayHaveChanged))
-      if (required === 0 || (await select(query, name)).length >= required) lost.delete(sample)
-      else if (mayHaveChanged) lost.set(sample, { ...sample, mayHaveChanged })
+      const isExplained = await hasAtLeast(required, digests)
+      if (isExplained && (await hasAtLeast(suspects.length, suspects))) lost.delete(sample)
+      else if (isExplained || mayHaveChanged) lost.set(sample, { ...sample, mayHaveChanged: true })
     })
     return [...lost.values()]
   }

@@ -40,13 +40,17 @@ export const tablesReply = z.object({
   isOnlyRead: z.boolean(),
 })
 
+const digests = z.array(z.string().regex(/^[\da-f]{32}$/)).readonly()
+
 const tableSample = z.object({
   store: z.string(),
   /** The table's exact name, and the one by which `accept.tables` lists it. */
   table: z.string(),
   name: z.string(),
   /** The MD5 digests of some of its rows. */
-  digests: z.array(z.string().regex(/^[\da-f]{32}$/)).readonly(),
+  digests,
+  /** Those of them that a command of the user may have changed. No update explains their absence. */
+  suspects: digests.optional(),
   /** Set in a reply if statements may have removed the missing rows. The server cannot tell who has sent them. */
   mayHaveChanged: z.literal(true).optional(),
 })

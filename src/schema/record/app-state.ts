@@ -106,7 +106,7 @@ const stateItem = z.object({
    * are redacted, but untrusted.
    */
   examples: z.object({ missing: z.string(), different: z.string() }).partial().optional(),
-  /** Set for a table whose missing rows the app itself may have updated or deleted. */
+  /** Set for a table whose missing rows were perhaps updated or deleted, by the app or by a command. */
   mayHaveChanged: z.boolean().optional(),
   /** The kind of a store, such as `redis`. */
   product: z.string().optional(),

@@ -8,7 +8,7 @@ import type { StateItem } from '#schema/record/app-state.ts'
 import { ReplicatedStore } from '../operator/replicas.ts'
 import { readPrimaryRegion } from '../operator/state.ts'
 import { hasOwnCommands } from '../failover/steps.ts'
-import { maxDataAgeMs, type SecondRegion } from '../topology.ts'
+import { maxDataAgeMs, regionB, type SecondRegion } from '../topology.ts'
 import { observeTransfer, transferOfFiles, transferOfStore } from './transfers.ts'
 
 /** Returns the store with its transfer, and then each table whose rows the successor lacks. */
@@ -64,6 +64,7 @@ function successionOf(world: ComposeWorld, secondRegion: SecondRegion, { runbook
     },
     // The name of a store leads each client to the server of its own region.
     findStoreClient: () => readPrimaryRegion(world),
+    failoverClient: regionB,
     mayLoseRows: hasOwnCommands(world.topology, runbook),
     copies: {
       withinMs: maxDataAgeMs(secondRegion),

@@ -90,7 +90,7 @@ function assessTable({ holder, successor, transfer, mayHaveChanged }: StateItem,
   if (transfer?.method === 'none') return lost('a replica has no rows of an unlogged table')
   const source = successor === holder ? 'the restore' : 'the recovery plan'
   const assessment = mayHaveChanged
-    ? unverified(`rows from before the load are gone, and either ${source} or the app has removed them`)
+    ? unverified(`rows from before the load differ or are gone, and ${source} may be the cause`)
     : lost(`rows from before the load are missing after ${source}`)
   // A database that has lost the drill's own earlier writes is reported as a whole.
   return lostMarkers.length === 0 ? assessment : { ...assessment, state: 'incidental' }

@@ -16,7 +16,9 @@ function suggest(part: Part, transfers: TransferSettings): readonly Suggestion[]
   if (item.kind === 'table') {
     const ofSteps = item.successor === item.holder ? 'add it to the backup' : "correct the recovery plan's scripts"
     const remedy = item.transfer?.method === 'none' ? 'make it a logged table' : ofSteps
-    return [{ list: 'tables', name: item.path!, comment: `only if it may lose its rows; otherwise ${remedy}` }]
+    return [
+      { list: 'tables', name: item.path!, comment: `only if its rows may change or be lost; otherwise ${remedy}` },
+    ]
   }
   if (item.stoppedSuccessor !== undefined) return []
   if (item.kind !== 'files' && item.successor === null)

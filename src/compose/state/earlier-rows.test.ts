@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import type { TableSample } from '#schema/load/key-tables.ts'
+import type { SingleStep } from '#schema/runbook/runbook.ts'
+import { na } from '#test/fixtures/layouts.ts'
+import type { ComposeWorld } from '../health.ts'
+import { EarlierRows } from './earlier-rows.ts'
+import { automaticSuccession } from './inventory.ts'
+
+const steps = {
+  fault: { fault: {} },
+  script: { exec: {} },
+  person: { manual: 'Promote it' },
+  probe: { 'wait-for': { http: {} } },
+  start: { start: {} },
+  recovery: { 'wait-for': { event: 'steady' } },
+}
+
+/** A step, and the table's only row after it. Nothing answers for a table that is `down`. */
+type Turn = readonly [step: keyof typeof steps, row: 'old' | 'new' | 'none' | 'down']
+
+async function isSuspectAfter(turns: readonly Turn[]): Promise<boolean> {
+  let row: Turn[1] = 'old'
+  let suspects: readonly string[] = []
+  async function control(_client: string, { body }: { body: { samples?: readonly TableSample[] } }) {
+    assert.notEqual(row, 'down')
+    suspects = body.samples?.[0]?.suspects ?? []
+    const hasRow = body.samples === undefined && row !== 'none'
+    return { samples: hasRow ? [{ store: 'db', table: 'users', name: 'users', digests: [row] }] : [] }
+  }
+  const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, automaticSuccession)
+  await rows.sample(na)
+  for (const [step, after] of [['fault', 'old'] as const, ...turns]) {
+    using _watch = await rows.watch(steps[step] as SingleStep)
+    await setImmediate()
+    row = after
+  }
+  await rows.findLost(na, new AbortController().signal)
+  return suspects.length > 0
+}
+
+const cases: readonly (readonly [title: string, turns: string, isSuspect: boolean])[] = [
+  ['a script changes it', 'script:new start:new', true],
+  ['a person changes it', 'person:new start:new', true],
+  ['the last step changes it', 'script:old start:old script:new', true],
+  ['a script changes it in the background', 'script:old probe:new start:new', true],
+  ['a script restores it with other content', 'script:none start:none script:new recovery:new', true],
+  ['the store is down after the script', 'script:down start:new recovery:new', true],
+  ['the app changes it', 'script:old start:new', false],
+  ['the app changes it before its health check passes', 'script:old start:old probe:new', false],
+  ['the app changes it between two scripts', 'script:old start:new script:new recovery:new', false],
+  ['the app changes it after a restore in two steps', 'script:none start:none script:old recovery:new', false],
+]
+
+for (const [title, turns, isSuspect] of cases)
+  test(`a row is ${isSuspect ? 'a' : 'no'} suspect if ${title}`, async () =>
+    assert.equal(await isSuspectAfter(turns.split(' ').map((turn) => turn.split(':') as unknown as Turn)), isSuspect))
