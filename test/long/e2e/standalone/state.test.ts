@@ -19,6 +19,19 @@ void test('Gitea loses its repositories and its stores, and passes with the prin
   for (const location of ['db', 'gitea:/home/git/data'])
     assert.ok(locationsOf(app, 'verified').includes(location), location)
   assert.match(app.read('drills/latest/recovery-plan.md'), /cache, sessions and queue may still have data/)
+
+  await context.test("a plan's script that changes an old row is unverified, and a harmless one passes", async () => {
+    await app.firedrill(0, 'plan')
+    const plan = app.read('recovery-plan.yaml')
+    async function drillWith(statement: string, exitCode: number): Promise<void> {
+      const step = JSON.stringify({ exec: { in: 'db-b', command: ['psql', '-U', 'gitea', '-c', statement] } })
+      app.write('recovery-plan.yaml', `${plan}  - ${step}\n`)
+      await app.firedrill(exitCode, 'run', 'region-loss', '--skip-failback')
+    }
+    await drillWith('ANALYZE', 0)
+    await drillWith('UPDATE email_address SET is_activated = false', 2)
+    assert.deepEqual(locationsOf(app, 'unverified'), ['db:email_address'])
+  })
 })
 
 void test("Wagtail's volume of media is unverified until the printed block copies it", async (context) => {
