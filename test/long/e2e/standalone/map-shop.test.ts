@@ -29,7 +29,7 @@ void test("the shop's timeouts improve its map, and removing them fails the gate
     first,
     /\d\. When app's cache is silent, every request hangs, although write, ping and checkout never use/,
   )
-  assert.match(first, /django-redis in app.*socket_timeout=1,/s)
+  assert.match(first, /django-redis in app.*SOCKET_TIMEOUT/)
   assert.match(first, /worker is stuck/)
 
   await expectExit(0, ...map, ...silent, ...timeouts, '--save')
