@@ -19,7 +19,6 @@ const steering = {
   'min-ttl': '4m',
   'negative-ttl': '1h',
   'health-check': { timeout: '10s' },
-  geo: { na: [a, b], eu: [c] },
   populations: {
     obedient: 20,
     'min-ttl': 16,
@@ -72,7 +71,7 @@ async function startPlan(): Promise<void> {
   const load = { seed: 1, rate: 80, reads: 0, durationMs: 300_000, timeoutMs: 20_000 }
   await callClient('POST', '/load', { ...load, drill: 'populations', startNs: String(monotonicNs()) })
   history = []
-  for (const name of populationNames) await allReach(name, name === 'public-resolver' ? 'ok c' : 'ok a')
+  for (const name of populationNames) await allReach(name, name === 'public-resolver' ? 'ok b' : 'ok a')
   assert.deepEqual(failuresOf(...populationNames), [])
 }
 
