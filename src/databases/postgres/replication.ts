@@ -101,7 +101,8 @@ export const replication: Replication = {
       () => false,
       (error: unknown) => messageOf(error).includes('recovery'),
     ),
-  listUnloggedTables: async (server) => (await query(server, listUnlogged)).split('\n').filter(Boolean),
+  listUnloggedTables: async (server) =>
+    (await query(server, listUnlogged)).replaceAll('"', '').split('\n').filter(Boolean),
   promotion: (login) =>
     commandOf(
       [

@@ -89,7 +89,7 @@ for (const [name, { url, service, list }] of Object.entries(databases)) {
       ...service,
       environment: { ...('environment' in service && service.environment), DB_PASSWORD: 'hunter2' },
     }
-    const topology = { dependencies: { db: { url } }, workload }
+    const topology = { dependencies: { db: { url } }, workload, accept: { tables: ['Cache'] } }
     const { journal, acked, query } = await drill(context, 'lag.yaml', { app, db }, topology, files)
 
     const keysOf = (writes: readonly Operation[]) => new Set(writes.map(({ key }) => key))
