@@ -55,8 +55,8 @@ export interface Observation {
   /** Like `read`, before a step of the method that may disturb the system. The step waits for it. */
   readBeforeStep?(record: DrillRecord, step: SingleStep): Promise<Evidence>
   /**
-   * Called before each step, including those of a recovery plan, which waits for it. The result is disposed when the
-   * step has ended. It must not reject.
+   * Called before each step of the runbook or its recovery plan. The step waits for the result, which is disposed
+   * when the step has ended. It must not reject.
    */
   watchStep?(step: SingleStep): Promise<Disposable | undefined>
   /** Like `read`, once the load has ended. Permanent faults are still active, and no service has been repaired. */

@@ -28,7 +28,7 @@ export class EarlierRows {
   /** The site whose load client reads the rows. */
   #site: Area | Region | undefined
   #samples: readonly TableSample[] | undefined
-  /** The rows before the commands whose effect is not known yet. A table that it lacks counts as unchanged until then. */
+  /** The rows as read before the current series of commands. For a table that was not read, the sample is used. */
   #beforeCommands: readonly TableSample[] | undefined = []
   #hasUnreadCommands = false
   #followsCommand = false
@@ -50,7 +50,10 @@ export class EarlierRows {
     })
   }
 
-  /** A step waits for a reading only if the stores have answered since the latest fault, because they may be down. */
+  /**
+   * Reads the rows before and after each series of commands. The reading before it delays the step, so it is skipped
+   * unless the stores have answered since the latest fault.
+   */
   async watch({ fault, action, exec, http, manual, 'wait-for': awaited }: SingleStep): Promise<Disposable> {
     // A probe may be waiting for a script that has returned early.
     const isProbe = awaited !== undefined && awaited.event === undefined

@@ -49,7 +49,7 @@ const tableSample = z.object({
   name: z.string(),
   /** The MD5 digests of some of its rows. */
   digests,
-  /** Those of them that a command of the user may have changed. No update explains their absence. */
+  /** The digests that vanished while a user's command ran. If one is still missing, the table is unverified. */
   suspects: digests.optional(),
   /** Set in a reply if statements may have removed the missing rows. The server cannot tell who has sent them. */
   mayHaveChanged: z.literal(true).optional(),
