@@ -33,8 +33,9 @@ services:
   app1: &app
     profiles: [app]
     build: .
-    command: python3 /app.py haproxy1
-    environment:
+    command: python3 /app.py
+    environment: &app-environment
       FIND_PRIMARY: ${FIND_PRIMARY:-proxy}
-  app2: { <<: *app, command: python3 /app.py haproxy2 }
-  app3: { <<: *app, command: python3 /app.py haproxy3 }
+      PROXY: haproxy1
+  app2: { <<: *app, environment: { <<: *app-environment, PROXY: haproxy2 } }
+  app3: { <<: *app, environment: { <<: *app-environment, PROXY: haproxy3 } }
