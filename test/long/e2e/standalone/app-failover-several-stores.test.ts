@@ -21,7 +21,7 @@ for (const [title, cache, workload, cases, expected, ...settings] of [
   ['with a URL passes', { url: 'redis://cache' }, notes, 'cache-reset,cache-silent', /^PASS/m],
   ['with only a port passes', { port: 6379 }, notes, 'cache-reset,cache-new-address', /^PASS/m],
   ['whose pool is mostly idle passes', { port: 6379 }, notes, 'cache-silent', /^PASS/m, '--set', 'load.rate=12/s'],
-  ['that no request uses is untested', { port: 6379 }, health, 'cache-reset', /^UNKNOWN.*cache\s+was\s+not\s+tested/ms],
+  ['that no request uses is untested', { port: 6379 }, health, 'cache-reset', /^UNKNOWN.*No request used cache/ms],
 ] as const)
   void test(`a store ${title}`, async (context) => {
     const world = ['--world', testWorldName('stores')]
