@@ -46,9 +46,10 @@ export async function swarmWorld(name: string, variables: Readonly<Record<string
    * @param hosts the engine that must have each of these services
    */
   const drill = async (hosts: Readonly<Record<string, string>>, command: 'run' | 'map', ...argv: readonly string[]) => {
+    const { exitCode, stdout, stderr } = await attempt(command, ...argv, '--json', '--no-dashboard')
+    // A world that did not start is already removed, and the failure of `down` would hide the reason.
+    assert.notEqual(exitCode, 3, stderr)
     try {
-      const { exitCode, stdout, stderr } = await attempt(command, ...argv, '--json', '--no-dashboard')
-      assert.notEqual(exitCode, 3, stderr)
       for (const [service, host] of Object.entries(hosts)) {
         const id = await shell(`docker --context ${host} ps -aq --filter label=${serviceLabel}=${service}`)
         assert.notEqual(id, '', `${service} is not on ${host}`)
