@@ -14,7 +14,7 @@ import { readContainerFile, writeContainerFile } from '../docker/docker-files.ts
 import { secretsFile } from '../docker/wan-credentials.ts'
 import { containerHandle, findContainer, hubLabel, listContainers } from '../docker/world-containers.ts'
 import { nodeIdOf, requireHost, requireReachable, withContext } from '../remote-hosts/host-client.ts'
-import { createOverlay } from './overlay.ts'
+import { createOverlay, retryAttachment } from './overlay.ts'
 import { sendImages } from './send-images.ts'
 import { mapValues, splitByHost, type WorldFile } from './split-file.ts'
 import { startableServices } from './start-order.ts'
@@ -60,7 +60,7 @@ export async function prepareHosts(
     settleAllOrThrow(
       parts.map(async ({ file, ...own }) => {
         const services = keys.filter((key) => key in file.services)
-        if (services.length > 0) await composeUp({ ...options, ...request, ...own, services })
+        if (services.length > 0) await retryAttachment(() => composeUp({ ...options, ...request, ...own, services }))
       }),
     )
   return async (request) => {

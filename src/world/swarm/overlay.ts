@@ -1,5 +1,6 @@
 // Creates Swarm overlay networks for plain containers.
 import type Dockerode from 'dockerode'
+import { messageOf } from '#util/errors.ts'
 
 export interface Overlay {
   readonly name: string
@@ -25,4 +26,17 @@ export function createOverlay(manager: Dockerode, overlay: Overlay): Promise<Doc
       ...(overlay.encrypted && { encrypted: '' }),
     },
   })
+}
+
+/**
+ * Calls `start` once more if Docker has given up attaching a container to an overlay. Docker waits 20 s for that, but
+ * a healthy node that joins a network occasionally waits 30 s for the state of its peers.
+ */
+export async function retryAttachment(start: () => Promise<unknown>): Promise<void> {
+  try {
+    await start()
+  } catch (error) {
+    if (!/attaching to network failed.*deadline exceeded/.test(messageOf(error))) throw error
+    await start()
+  }
 }

@@ -6,7 +6,7 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { pollFor } from '#util/wait.ts'
 import { runInContainer } from '../docker/docker-output.ts'
 import type { Host } from './assign-hosts.ts'
-import { createOverlay, type Overlay } from './overlay.ts'
+import { createOverlay, type Overlay, retryAttachment } from './overlay.ts'
 import { probeImage } from './send-images.ts'
 import type Dockerode from 'dockerode'
 
@@ -43,7 +43,7 @@ async function startShell(cleanup: Cleanup, host: Host, network: string, signal:
   const options = { Image: image, Cmd: ['sleep', String(lifetimeS)], Labels: labels, HostConfig }
   const container = await host.engine.docker.createContainer(options).catch(fail)
   cleanup.defer(() => remove(container))
-  await container.start().catch(fail)
+  await retryAttachment(() => container.start()).catch(fail)
   signal.throwIfAborted()
   cleanup.use(addAbortListener(signal, () => void container.kill().catch(() => {})))
   const limits = { what: 'it did not finish', limitMs: lifetimeS * 1000, variables: [], maxBytes: undefined }
