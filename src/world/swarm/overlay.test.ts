@@ -14,6 +14,7 @@ const failingWith =
 
 test('a start is repeated once, and only after an attachment has timed out', async () => {
   await retryAttachment(failingWith(timedOut))
+  await retryAttachment(failingWith('Could not attach to network app: context deadline exceeded'))
   await assert.rejects(retryAttachment(failingWith(timedOut, timedOut)), /deadline exceeded/)
   await assert.rejects(retryAttachment(failingWith('no such image')), /no such image/)
 })

@@ -36,7 +36,7 @@ export async function retryAttachment(start: () => Promise<unknown>): Promise<vo
   try {
     await start()
   } catch (error) {
-    if (!/attaching to network failed.*deadline exceeded/.test(messageOf(error))) throw error
+    if (!/attach(ing)? to network .*deadline exceeded/.test(messageOf(error))) throw error
     await start()
   }
 }
