@@ -38,6 +38,8 @@ export interface Instance extends Pick<
   /** The instance whose network namespace this one uses; usually itself. */
   readonly networkOwner: string
   readonly hasStaticAddress?: boolean
+  /** The services that the clients of other regions call instead of this one, as with `{local:a,b,c}`. */
+  readonly counterparts?: readonly string[]
   /**
    * Set if firedrill has duplicated this service of the compose file in another region. The duplicate has the original's
    * names on that region's networks, and its own copy of each bind mount.

@@ -7,6 +7,7 @@ import type { Entry, Truth } from './entry.ts'
 import { secondRegionEntries } from './region-entries.ts'
 
 export const records = join(import.meta.dirname, 'records')
+const regionalCopies = 'test/fixtures/regional-copies'
 const notes = 'test/fixtures/lasting-defects'
 
 function pitfallEntries(name: string): Entry[] {
@@ -273,6 +274,24 @@ export const entries: readonly Entry[] = [
     verdict: 'fail',
     caughtBy: /^parts-survive db:plans was lost/,
     why: 'The restore leaves a table empty that holds no key, and that no request uses.',
+  }),
+  {
+    name: 'regional-worker-missing',
+    command: ['run', `${regionalCopies}/lose-east.yaml`, '--topology', `${regionalCopies}/one-worker.yaml`],
+    truth: {
+      verdict: 'fail',
+      caughtBy: /^parts-survive worker-east was lost/,
+      why: "Only the lost region has a worker. The other region's app has the same image, but replaces the lost app.",
+    },
+  },
+  variantOf('regional-worker-unstated', 'regional-copies/lose-east.yaml', 'WEST_ALIAS=other', {
+    verdict: 'unknown',
+    caughtBy: /^parts-survive nothing shows that worker-east would survive/,
+    why: 'The workers differ in their commands, and nothing states that they do the same work.',
+  }),
+  variantOf('regional-worker-aliased', 'regional-copies/lose-east.yaml', 'WEST_ALIAS=worker', {
+    verdict: 'pass',
+    why: 'The workers share a network alias, and the workload calls each app in its own region.',
   }),
   // Only a heavily overloaded machine can record this one again.
   logicalSlot(

@@ -195,6 +195,26 @@ test('gives each client its local host, and finds the members behind load balanc
   )
 })
 
+test('services that the workload calls in different regions are counterparts', async (context) => {
+  const apps = ['east', 'west', 'south'].map((region) => `  app-${region}: { image: app, command: [run, ${region}] }`)
+  for (const host of ['{local:app-east,app-west,app-south}', 'app-{region}']) {
+    const folder = writeProject(context, {
+      ...compose(apps.join('\n')),
+      'topology.yaml': threeRegions
+        .replaceAll(/(\w+): \[(db\d)\]/g, '$1: [$2, app-$1]')
+        .replace(
+          url,
+          `{ write: { put: "http://${host}/{key}" }, verify: { url: "redis://db1,db2,db3", query: KEYS } }`,
+        ),
+    })
+    const { instances } = (await loadDefinition(join(folder, 'topology.yaml'), {})).topology
+    assert.deepEqual(
+      instances.flatMap(({ service, counterparts }) => (counterparts ? `${service}: ${counterparts.join(' ')}` : [])),
+      ['app-east: app-west app-south', 'app-west: app-east app-south', 'app-south: app-east app-west'],
+    )
+  }
+})
+
 test('the driver determines the workloads and consistency levels', async (context) => {
   const all = 'set,register,counter,or-set,bank'
   for (const [workload, expected] of Object.entries({

@@ -285,6 +285,18 @@ function hostNamesIn(workload: TopologySettings['workload']): readonly string[] 
   return text.replaceAll(/[\w+]+:\/\/([^/"]*@)?|\/[^"]*/g, ' ').split(/[^\w.-]+/)
 }
 
+/** Sets `counterparts`. The workloads of two regions differ only in single words, so their hosts pair up by position. */
+function withCounterparts(context: Context, regions: readonly Region[]): readonly Instance[] {
+  const { outline, instances } = context
+  const words = regions.map((region) => hostNamesIn(localWorkload(context, region)))
+  const groups = words[0]!.map((_, index) => words.flatMap((own) => findInstances(outline, instances, own[index]!)))
+  return instances.map((instance) => {
+    const others = groups.filter((group) => group.includes(instance)).flat()
+    const names = others.filter(({ site }) => site !== instance.site).map(({ service }) => service)
+    return names.length === 0 ? instance : { ...instance, counterparts: [...new Set(names)] }
+  })
+}
+
 /**
  * Finds the proxies and apps that the workload bypasses, because they are in front of the hosts that it calls. A
  * service that may be behind one of those hosts is presumed to be in use.
@@ -499,8 +511,10 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
       file,
       requireHost: (host, path) => requireHost(context, host, path),
     }),
-    instances: context.instances.map((candidate): Instance =>
-      members.some(({ instance }) => instance === candidate) ? { ...candidate, role: 'replica' } : candidate,
+    instances: withCounterparts(context, layout.regions).map((candidate): Instance =>
+      members.some(({ instance }) => instance.service === candidate.service)
+        ? { ...candidate, role: 'replica' }
+        : candidate,
     ),
     driver,
     ...capabilitiesOf(context.settings, driver),

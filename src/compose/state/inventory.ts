@@ -9,7 +9,7 @@ import { acceptedPathsOf } from '#schema/topology/accept.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { isWithinPath } from '#util/paths.ts'
 import { addedVolumePrefix, otherNames, writableSourcesOf } from '../load/compose-model.ts'
-import { type Definition, reloadDefinition } from '../load/definition.ts'
+import { type Definition, imageKeyOf, reloadDefinition } from '../load/definition.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
 import { defaultPortOf } from '../load/recognize.ts'
 import type { Instance } from '../topology.ts'
@@ -108,7 +108,7 @@ async function findServing(
 
 /**
  * Finds the instance that replaces a lost one. A shared name is the best evidence. Otherwise, members replace each
- * other, as do apps that run the same program.
+ * other, as do apps that run the same program, and those that the workload calls in different regions.
  */
 export function findSuccessor(lost: Instance, serving: readonly Instance[], namesOf: NamesOf) {
   for (const name of namesOf(lost)) {
@@ -117,10 +117,24 @@ export function findSuccessor(lost: Instance, serving: readonly Instance[], name
     if (successor !== undefined) return { successor, name }
   }
   const programOf = ({ copyOf, service }: Instance): string => copyOf ?? service
-  const successor = serving.find((other) =>
-    lost.role === 'replica' ? other.role === 'replica' : programOf(other) === programOf(lost),
-  )
+  const successor =
+    serving.find((other) =>
+      lost.role === 'replica' ? other.role === 'replica' : programOf(other) === programOf(lost),
+    ) ?? serving.find(({ service }) => lost.counterparts?.includes(service))
   return { successor, name: namesOf(lost)[0]! }
+}
+
+/**
+ * Finds a service of another region that has the image of a lost one, and replaces no other. Its command differs, so it
+ * may be a copy with the arguments of its region, or a different program, such as a web server beside a worker.
+ */
+function findPossibleSuccessor(lost: Instance, serving: readonly Instance[], scene: Scene): Instance | undefined {
+  const { definition, displaced, succession } = scene
+  const namesOf = succession.namesIn(definition)
+  return serving
+    .filter((other) => other.site !== lost.site && !isStore(other))
+    .filter((other) => imageKeyOf(other, definition.outline) === imageKeyOf(lost, definition.outline))
+    .find((other) => displaced.every(({ holder }) => findSuccessor(holder, [other], namesOf).successor === undefined))
 }
 
 /** The mounts whose contents can change: the writable ones, and those that a job fills. */
@@ -297,7 +311,8 @@ export async function compareHolders(
       return describeStore(scene, service)
     // A standby may have stopped because it lacks its files.
     const files = successor || stoppedSuccessor ? await describeFiles(scene, service) : []
-    return [{ ...itemOf(service, 'service'), stoppedSuccessor }, ...files]
+    const possibleSuccessor = successor ? undefined : findPossibleSuccessor(holder, serving, scene)?.service
+    return [{ ...itemOf(service, 'service'), stoppedSuccessor, possibleSuccessor }, ...files]
   })
   return (await Promise.all(items)).flat()
 }

@@ -87,6 +87,8 @@ const stateItem = z.object({
   successor: z.string().nullable(),
   /** Set for a store or a service if the container that should have replaced it does not run. */
   stoppedSuccessor: z.object({ name: z.string(), wasStarted: z.boolean() }).optional(),
+  /** Set for a service without a successor if another region runs its image with a different command. */
+  possibleSuccessor: z.string().optional(),
   /** Absent for a service, and if only the user knows how the data is transferred. */
   transfer: transfer.optional(),
   /** A folder, a single file, or the name of a table. */

@@ -44,13 +44,17 @@ function findMissingStep({ successor, stoppedSuccessor, transfer }: StateItem): 
   return undefined
 }
 
-function assessAbsent({ holder }: StateItem, record: DrillRecord): Assessment {
+function assessAbsent({ holder, possibleSuccessor }: StateItem, record: DrillRecord): Assessment {
   const callers = findCallers(record, holder)
   const evidence =
     callers.length === 0 ? 'nothing replaces it' : `${formatList(callers)} used it, and nothing replaces it`
   // If a fault names the container itself, its absence is the fault, and other rules judge its return.
   const isTarget = record.faults.some((fault) => fault.kind.startsWith('container-') && hasTarget(fault, holder))
-  return isTarget ? { state: 'incidental', evidence } : lost(evidence)
+  if (isTarget) return { state: 'incidental', evidence }
+  if (possibleSuccessor === undefined) return lost(evidence)
+  return unverified(
+    `${possibleSuccessor} has its image but another command; if they do the same work, give both the same network alias`,
+  )
 }
 
 function assessService(item: StateItem, record: DrillRecord): Assessment {
