@@ -34,6 +34,21 @@ void test('Gitea loses its repositories and its stores, and passes with the prin
   })
 })
 
+void test("a plan's script that changes an old row of MariaDB is unverified, and a harmless one passes", async (context) => {
+  const app = new RealApp(context, 'wordpress')
+  app.write('firedrill.yaml', app.read('topology.yaml'))
+  await app.firedrill(0, 'plan')
+  const plan = app.read('recovery-plan.yaml')
+  async function drillWith(statement: string, exitCode: number): Promise<void> {
+    const command = `mariadb -ublog -p"$MYSQL_PASSWORD" blog -e "${statement}"`
+    app.write('recovery-plan.yaml', `${plan}  - ${JSON.stringify({ exec: { in: 'db-b', command } })}\n`)
+    await app.firedrill(exitCode, 'run', 'region-loss', '--skip-failback')
+  }
+  await drillWith("UPDATE wp_comments SET comment_author = 'nobody'", 2)
+  assert.deepEqual(locationsOf(app, 'unverified'), ['db:wp_comments'])
+  await drillWith('ANALYZE TABLE wp_comments', 0)
+})
+
 void test("Wagtail's volume of media is unverified until the printed block copies it", async (context) => {
   const app = new RealApp(context, 'wagtail')
   const compose = app
