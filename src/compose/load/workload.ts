@@ -24,6 +24,7 @@ import { setupRequestsOf } from '../start/setup/setup-requests.ts'
 import { type Path, reject } from './source-file.ts'
 import { embedTlsFiles } from './tls-files.ts'
 import { type DependencySettings, type TopologySettings, activeSettingsOf } from './topology-schema.ts'
+import { hostNamesIn, withCounterparts } from './workload-hosts.ts'
 import type { ComposeTopology, Instance, ManagedStore } from '../topology.ts'
 
 interface Context {
@@ -277,26 +278,6 @@ function resolveDependency(context: Context, name: string, stated: DependencySet
   return { instance, port, url, store: { ...store, product }, endpoint: memberUrl(url, networkOwner, port) }
 }
 
-/** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
-function hostNamesIn(workload: TopologySettings['workload']): readonly string[] {
-  const text = JSON.stringify(
-    typeof workload === 'string' ? workload : { ...workload, verify: null, effect: null, service: null },
-  )
-  return text.replaceAll(/[\w+]+:\/\/([^/"]*@)?|\/[^"]*/g, ' ').split(/[^\w.-]+/)
-}
-
-/** Sets `counterparts`. The workloads of two regions differ only in single words, so their hosts pair up by position. */
-function withCounterparts(context: Context, regions: readonly Region[]): readonly Instance[] {
-  const { outline, instances } = context
-  const words = regions.map((region) => hostNamesIn(localWorkload(context, region)))
-  const groups = words[0]!.map((_, index) => words.flatMap((own) => findInstances(outline, instances, own[index]!)))
-  return instances.map((instance) => {
-    const others = groups.filter((group) => group.includes(instance)).flat()
-    const names = others.filter(({ site }) => site !== instance.site).map(({ service }) => service)
-    return names.length === 0 ? instance : { ...instance, counterparts: [...new Set(names)] }
-  })
-}
-
 /**
  * Finds the proxies and apps that the workload bypasses, because they are in front of the hosts that it calls. A
  * service that may be behind one of those hosts is presumed to be in use.
@@ -474,6 +455,7 @@ function findCluster(context: Context, drivers: readonly DriverSettings[]): Clus
 export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
   const { file } = context
   const drivers = layout.regions.map((region) => driverFor(context, region))
+  const workloads = layout.regions.map((region) => localWorkload(context, region))
   const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
   const stores = resolveDependencies(context)
   const isApp = stores.length > 0
@@ -511,7 +493,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
       file,
       requireHost: (host, path) => requireHost(context, host, path),
     }),
-    instances: withCounterparts(context, layout.regions).map((candidate): Instance =>
+    instances: withCounterparts(context.outline, context.instances, workloads).map((candidate): Instance =>
       members.some(({ instance }) => instance.service === candidate.service)
         ? { ...candidate, role: 'replica' }
         : candidate,
