@@ -179,10 +179,10 @@ export interface ListedTable {
   /** The rows that were changed since the table was created, or the server started. Undefined if that is unknown. */
   readonly changes: Readonly<{ updated: number; deleted: number }> | undefined
   /**
-   * Returns a query that has a row for each of the table's rows, with its MD5 digest in the column `digest`.
-   * @param clauses the end of the query, such as `LIMIT 1`
+   * Returns a query for the first rows, or for those with the given IDs. Each result is a row's ID (16 hex digits), and
+   * a digest of each of its values, all separated by spaces.
    */
-  readonly digestQuery: (clauses: string) => string
+  readonly digestQuery: (rows: number | readonly string[]) => string
 }
 
 export const columnSeparator = '\x1F'

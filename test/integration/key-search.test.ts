@@ -6,6 +6,7 @@ import { loadMember } from '#containers/client/create-driver.ts'
 import type { ConfiguredDriver } from '#drivers/driver.ts'
 import { KeyTables } from '#containers/client/table-search.ts'
 import { Verifier } from '#containers/client/verify.ts'
+import { rowsPerSample } from '#schema/load/key-tables.ts'
 import { startSecuredServer } from '#test/rigs/secured-server.ts'
 import { formatKey, newKeyPrefix } from '#util/keys.ts'
 
@@ -131,7 +132,7 @@ test('the search for keys in Postgres', async (context) => {
     await shell(`pg_dump --exclude-table=missing --exclude-table-data=partial >dump
       psql -c 'DROP TABLE ${names.join()}' -c 'DROP DATABASE billing WITH (FORCE)' -f dump`)
     await sql(
-      'INSERT INTO partial SELECT * FROM kept WHERE id <> 7',
+      'INSERT INTO partial SELECT * FROM kept WHERE id <> 27',
       'UPDATE updated SET id = -id; DELETE FROM deleted WHERE id < 3; SELECT pg_stat_force_next_flush()',
       `ALTER ROLE postgres SET TimeZone = 'UTC+5'`,
     )
@@ -143,12 +144,28 @@ test('the search for keys in Postgres', async (context) => {
       deleted: true,
     })
 
-    const suspected = samples.map((sample) => ({ ...sample, suspects: sample.digests.slice(0, 1) }))
+    const suspected = samples.map((sample) => ({ ...sample, suspects: Object.keys(sample.rows).slice(0, 1) }))
     const changed = await tables.findLost(suspected.filter(({ name }) => ['kept', 'updated'].includes(name)))
     assert.deepEqual(
       changed.map(({ name, mayHaveChanged }) => [name, mayHaveChanged]),
       [['updated', true]],
     )
+  })
+
+  await context.test('follows a row by its key, without the values that the app changes', async () => {
+    await sql(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;
+      CREATE TABLE users (id int PRIMARY KEY, password text, logins int);
+      INSERT INTO users SELECT n, 'secret', 0 FROM generate_series(1, ${rowsPerSample + 100}) n`)
+    const tables = new KeyTables({ urls: { db: urlOf('postgres') }, ignored: [] }, loadMember)
+    const [sample] = await tables.sample()
+    assert.equal(sample!.isPartial, true)
+    const [id, row] = Object.entries(sample!.rows)[0]!
+    const samples = [{ ...sample!, rows: { [id]: row.replace(/\S+$/, '*') }, suspects: [id] }]
+    // The update moves the row behind those that a sample has.
+    await sql('UPDATE users SET logins = 1 WHERE id = 1')
+    assert.deepEqual(await tables.findLost(samples), [])
+    await sql(`UPDATE users SET password = '' WHERE id = 1`)
+    assert.deepEqual(await tables.findLost(samples), [{ ...samples[0], mayHaveChanged: true }])
   })
 
   await context.test('can begin on a standby', async () => {

@@ -22,14 +22,19 @@ type Turn = readonly [step: keyof typeof steps, row: 'old' | 'new' | 'none' | 'd
 
 async function isSuspectAfter(turns: readonly Turn[]): Promise<boolean> {
   let row: Turn[1] = 'old'
+  // The app keeps changing the row's other value.
+  let logins = 0
   let suspects: readonly string[] = []
   async function control(_client: string, { body }: { body: { samples?: readonly TableSample[] } }) {
     assert.notEqual(row, 'down')
     suspects = body.samples?.[0]?.suspects ?? []
     const hasRow = body.samples === undefined && row !== 'none'
-    return { samples: hasRow ? [{ store: 'db', table: 'users', name: 'users', digests: [row] }] : [] }
+    return {
+      samples: hasRow ? [{ store: 'db', table: 'users', name: 'users', rows: { admin: `${row} ${++logins}` } }] : [],
+    }
   }
   const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, automaticSuccession)
+  await rows.sample(na)
   await rows.sample(na)
   for (const [step, after] of [['fault', 'old'] as const, ...turns]) {
     using _watch = await rows.watch(steps[step] as SingleStep)

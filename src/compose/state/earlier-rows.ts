@@ -1,5 +1,5 @@
 // Finds the tables that lack rows after a restore or a team's recovery plan, even if they hold none of the drill's keys.
-import { type TableSample, tableSamples } from '#schema/load/key-tables.ts'
+import { isUnchanged, keepStableValues, type TableSample, tableSamples } from '#schema/load/key-tables.ts'
 import type { SingleStep } from '#schema/runbook/runbook.ts'
 import type { Area, Region } from '#schema/topology/sites.ts'
 import { waitUntil } from '#util/wait.ts'
@@ -11,12 +11,12 @@ const timeoutMs = 180_000
 const reportedWithinMs = 11_000
 const intervalMs = 1000
 
-function digestsIn(samples: readonly TableSample[], { store, table }: TableSample): readonly string[] | undefined {
-  return samples.find((other) => other.store === store && other.table === table)?.digests
+function rowsIn(samples: readonly TableSample[], { store, table }: TableSample): TableSample['rows'] | undefined {
+  return samples.find((other) => other.store === store && other.table === table)?.rows
 }
 
 /**
- * Follows a few rows of each table. A row that was the same before the load and before the fault is in every backup
+ * Follows the first rows of each table. A value that was the same before the load and before the fault is in every backup
  * that was made between them, so no RPO allows its loss.
  *
  * The app may update such a row, but a server does not tell who has done so. The rows are therefore also read around
@@ -40,13 +40,20 @@ export class EarlierRows {
     this.#succession = succession
   }
 
-  /** The first call chooses the rows. A later one drops those that have changed. */
+  /** The tables of which only the first rows are followed. */
+  get partialTables(): readonly string[] {
+    return [...new Set(this.#samples?.filter(({ isPartial }) => isPartial).map(({ name }) => name))]
+  }
+
+  /** The first call chooses the rows. A later one drops the rows that are gone, and the values that have changed. */
   async sample(area: Area): Promise<void> {
     this.#site = (await this.#succession.findStoreClient?.()) ?? area
     const current = await this.#call('samples')
     this.#samples = (this.#samples ?? current).flatMap((sample) => {
-      const digests = sample.digests.filter((digest) => digestsIn(current, sample)?.includes(digest))
-      return digests.length === 0 ? [] : { ...sample, digests, suspects: [] }
+      const now = rowsIn(current, sample) ?? {}
+      const kept = Object.entries(sample.rows).filter(([id]) => id in now)
+      const rows = Object.fromEntries(kept.map(([id, row]) => [id, keepStableValues(row, now[id]!)]))
+      return kept.length === 0 ? [] : { ...sample, rows, suspects: [] }
     })
   }
 
@@ -97,11 +104,12 @@ export class EarlierRows {
   /** A table without rows has no suspects, because a later command may restore it. */
   #markSuspects(current: readonly TableSample[]): void {
     this.#samples = this.#samples?.map((sample) => {
-      const before = digestsIn(this.#beforeCommands ?? [], sample) ?? sample.digests
-      const after = digestsIn(current, sample) ?? before
-      const isSuspect = (digest: string): boolean =>
-        sample.suspects!.includes(digest) || (before.includes(digest) && !after.includes(digest))
-      return { ...sample, suspects: sample.digests.filter(isSuspect) }
+      const before = rowsIn(this.#beforeCommands ?? [], sample) ?? sample.rows
+      const after = rowsIn(current, sample) ?? before
+      const changed = Object.entries(sample.rows)
+        .filter(([id, row]) => isUnchanged(row, before[id]) && !isUnchanged(row, after[id]))
+        .map(([id]) => id)
+      return { ...sample, suspects: [...new Set([...sample.suspects!, ...changed])] }
     })
   }
 

@@ -173,6 +173,7 @@ class StateObservation implements Observation {
         droppedPages: this.#droppedPages,
         collectedMs: this.#collectedMs,
         isCutShort: this.#isCutShort,
+        partialTables: this.#earlierRows?.partialTables,
         error: this.#error,
       },
     }

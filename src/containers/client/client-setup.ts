@@ -32,6 +32,9 @@ import { createRoleMonitor } from './roles.ts'
 import { addTestDataRoutes } from './test-data-routes.ts'
 import { Trial } from './trial.ts'
 
+/** The samples of a table take about 1 MB. */
+const maxSamplesBytes = 256 * 2 ** 20
+
 export interface ClientSetup {
   readonly port: number
   readonly dataSet?: string
@@ -178,7 +181,7 @@ export async function configuredClient(
       control.post('/tables/samples', (_incoming, reply) =>
         driver.tables?.sample().then((samples) => ({ samples }), unavailable(reply)),
       )
-      control.post('/tables/lost', ({ body }, reply) =>
+      control.post('/tables/lost', { bodyLimit: maxSamplesBytes }, ({ body }, reply) =>
         driver.tables
           ?.findLost(expectShape(tableSamples, body).samples)
           .then((samples) => ({ samples }), unavailable(reply)),

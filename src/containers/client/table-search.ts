@@ -5,6 +5,9 @@ import { parseDatabaseUrl, withDatabase } from '#databases/url.ts'
 import type { WrittenKey } from '#schema/load/driver.ts'
 import {
   acceptTableHint,
+  isStable,
+  isUnchanged,
+  rowsPerSample,
   type TableRows,
   type TableSample,
   type TableSettings,
@@ -23,7 +26,6 @@ import { open } from '#drivers/endpoint.ts'
 const queryTimeoutMs = 30_000
 /** After a search of all tables, polls wait this many times the duration of that search before they repeat it. */
 const pauseRatio = 10
-const rowsPerSample = 20
 /** An ID or a date in the name of a shard, a rotated table or a Redis key. */
 const variablePart = /(?<=[_:.-])([\da-f]{8}-[\da-f-]{27}|(?=[a-z]*\d)[a-z\d]{16,}|\d+)(?![a-z\d])/gi
 
@@ -31,6 +33,9 @@ type LoadServer = (url: string) => Promise<() => DatabaseConnection>
 
 /** Gives one name to the tables that differ only in a key, an ID or a date. */
 const generalize = (table: string, keys: RegExp): string => table.replaceAll(keys, '*').replaceAll(variablePart, '*')
+
+const byId = (texts: readonly string[]): Record<string, string> =>
+  Object.fromEntries(texts.map((text) => [text.slice(0, text.indexOf(' ')), text.slice(text.indexOf(' ') + 1)]))
 
 export class KeyTables {
   readonly #settings: TableSettings
@@ -129,8 +134,8 @@ export class KeyTables {
     const samples: TableSample[] = []
     await this.#forEachTable(async (place, { digestQuery }, select) => {
       if (this.#settings.ignored.includes(place.name)) return
-      const digests = await select(digestQuery(`LIMIT ${rowsPerSample}`), place.name)
-      if (digests.length > 0) samples.push({ ...place, digests: [...new Set(digests)] })
+      const texts = await select(digestQuery(rowsPerSample), place.name)
+      if (texts.length > 0) samples.push({ ...place, rows: byId(texts), isPartial: texts.length === rowsPerSample })
     })
     return samples
   }
@@ -140,23 +145,28 @@ export class KeyTables {
     await this.#forEachTable(async ({ store, table, name }, { changes, digestQuery }, select) => {
       const sample = samples.find((other) => other.store === store && other.table === table)
       if (sample === undefined) return
-      const { digests, suspects = [] } = sample
-      async function hasAtLeast(count: number, wanted: readonly string[]): Promise<boolean> {
-        const query = digestQuery(`WHERE digest IN ('${wanted.join("', '")}') LIMIT ${count}`)
-        return count === 0 || (await select(query, name)).length === count
-      }
-      const mayHaveChanged = changes === undefined || changes.deleted > 0
-      // An update explains one missing row. If rows may also have been deleted, at least one must be left.
-      const required = Math.max(digests.length - (changes?.updated ?? Infinity), Number(mayHaveChanged))
-      const isExplained = await hasAtLeast(required, digests)
-      if (isExplained && (await hasAtLeast(suspects.length, suspects))) lost.delete(sample)
-      else if (isExplained || mayHaveChanged) lost.set(sample, { ...sample, mayHaveChanged: true })
+      const { rows, suspects = [] } = sample
+      const current = byId(await select(digestQuery(rowsPerSample), name))
+      // Only this search reads the whole table.
+      const moved = Object.keys(rows).filter((id) => !(id in current))
+      if (moved.length > 0) Object.assign(current, byId(await select(digestQuery(moved), name)))
+      const differs = (id: string): boolean => !isUnchanged(rows[id]!, current[id])
+      // A row that the app was changing may have been in any state when it was copied, or may have been deleted.
+      const stable = Object.keys(rows).filter((id) => isStable(rows[id]!))
+      const changed = stable.filter(differs)
+      const mayBeDeleted = changes === undefined || changes.deleted > 0
+      // An update explains one row. If rows may also have been deleted, at least one must be left.
+      const explicable = Math.min(changes?.updated ?? Infinity, stable.length - Number(mayBeDeleted))
+      const isExplained = changed.length === 0 || changed.length <= explicable
+      if (isExplained && !suspects.some(differs)) lost.delete(sample)
+      else if (isExplained || mayBeDeleted || changed.every((id) => id in current))
+        lost.set(sample, { ...sample, mayHaveChanged: true })
     })
     return [...lost.values()]
   }
 
   async #forEachTable(
-    visit: (place: Omit<TableSample, 'digests'>, listed: ListedTable, select: Select) => Promise<void>,
+    visit: (place: Pick<TableSample, 'store' | 'table' | 'name'>, listed: ListedTable, select: Select) => Promise<void>,
   ): Promise<void> {
     for (const [store, url] of Object.entries(this.#settings.urls)) {
       const { listTables } = await driverOf(url)

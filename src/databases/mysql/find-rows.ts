@@ -21,12 +21,19 @@ function concatenate(columns: readonly string[]): string {
   return `CONCAT_WS('${columnSeparator}', ${list.join()})`
 }
 
+const digestOf = (columns: readonly string[], digits: number): string => `LEFT(MD5(${concatenate(columns)}), ${digits})`
+
 /** The server does not tell an insert from other changes, so the changes of a written table are unknown. */
 export async function listTables(select: Select): Promise<readonly ListedTable[]> {
   const unwritten = await select(`SELECT ${tableName} FROM information_schema.tables WHERE update_time IS NULL`)
+  const keys = await listColumns(select, `column_key = 'PRI'`)
   return [...(await listColumns(select, 'TRUE'))].map(([table, columns]) => {
-    const digests = `SELECT MD5(${concatenate(columns)}) AS digest FROM ${mysql.escapeId(table)}`
-    const digestQuery = (clauses: string): string => `SELECT digest FROM (${digests}) digests ${clauses}`
+    const id = digestOf(keys.get(table) ?? columns, 16)
+    const text = `CONCAT_WS(' ', ${[id, ...columns.map((column) => digestOf([column], 8))].join()})`
+    const digestQuery: ListedTable['digestQuery'] = (rows) => {
+      const clause = typeof rows === 'number' ? `LIMIT ${rows}` : `WHERE ${id} IN (${mysql.escape([...rows])})`
+      return `SELECT ${text} FROM ${mysql.escapeId(table)} ${clause}`
+    }
     return { table, changes: unwritten.includes(table) ? { updated: 0, deleted: 0 } : undefined, digestQuery }
   })
 }

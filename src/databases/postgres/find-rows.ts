@@ -41,23 +41,36 @@ const filesQuery = `${withoutJit} WITH RECURSIVE member (root, oid) AS (
 export const otherDatabasesQuery = `SELECT datname FROM pg_database
   WHERE datname <> current_database() AND datallowconn AND NOT datistemplate AND has_database_privilege(oid, 'CONNECT')`
 
-/** Each row has a table's name, and the number of updated and deleted rows in it and its partitions. */
+/** Each row has a table's name, the number of updated and deleted rows in it and its partitions, its columns and its key. */
 const tablesQuery = `${withoutJit}
   SELECT json_build_array(class.oid::regclass::text, (
     SELECT json_build_object('updated', coalesce(sum(n_tup_upd), 0), 'deleted', coalesce(sum(n_tup_del), 0))
     FROM pg_stat_all_tables
-    WHERE relid = class.oid OR relid IN (SELECT inhrelid FROM pg_inherits WHERE inhparent = class.oid)))::text
+    WHERE relid = class.oid OR relid IN (SELECT inhrelid FROM pg_inherits WHERE inhparent = class.oid)),
+    ARRAY(SELECT quote_ident(attname) FROM pg_attribute
+      WHERE attrelid = class.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum),
+    ARRAY(SELECT quote_ident(attname) FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey)
+      WHERE indrelid = class.oid AND indisprimary ORDER BY attnum))::text
   FROM pg_class class WHERE ${isAppTable}
     AND has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(class.oid, 'SELECT')`
 
 /** A scan starts at the first page, and a row has the same text on a server with other defaults. */
 const repeatably = `${withoutJit} SET LOCAL synchronize_seqscans = off; SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = ISO;`
 
+const digestOf = (columns: readonly string[], digits: number): string =>
+  `left(md5(ROW(${columns.join()})::text), ${digits})`
+
 export async function listTables(select: Select): Promise<readonly ListedTable[]> {
   return (await select(tablesQuery)).map((row) => {
-    const [quoted, changes] = JSON.parse(row) as [string, ListedTable['changes']]
-    const digests = `SELECT md5(ROW(app.*)::text) AS digest FROM ${quoted} app`
-    const digestQuery = (clauses: string): string => `${repeatably} SELECT digest FROM (${digests}) digests ${clauses}`
+    const [quoted, changes, columns, key] = JSON.parse(row) as [string, ListedTable['changes'], string[], string[]]
+    const id = digestOf(key.length > 0 ? key : columns, 16)
+    // An array has no limit of 100 arguments, as concat_ws has.
+    const text = `array_to_string(ARRAY[${[id, ...columns.map((column) => digestOf([column], 8))].join()}], ' ')`
+    const digestQuery: ListedTable['digestQuery'] = (rows) => {
+      const clause =
+        typeof rows === 'number' ? `LIMIT ${rows}` : `WHERE ${id} IN (SELECT unnest('{${rows.join()}}'::text[]))`
+      return `${repeatably} SELECT ${text} FROM ${quoted} ${clause}`
+    }
     return { table: quoted.replaceAll('"', ''), changes, digestQuery }
   })
 }

@@ -1,4 +1,5 @@
 // The state of an app that stays behind when other containers, or a restored store, take over.
+import { rowsPerSample } from '#schema/load/key-tables.ts'
 import { type ComparedPage, type DroppedPage, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { expectsFinalOutage } from '#schema/runbook/runbook-steps.ts'
 import { formatCount, formatFirstFew, formatList, wasOrWere } from '#schema/values.ts'
@@ -181,9 +182,12 @@ const partsSurvive: Rule = {
     if (verified.length + accepted.length < parts.length)
       return { status: 'not-applicable', reason: 'other rules judge the parts that were not verified' }
     const count = `${verified.length} of ${formatCount(parts.length, 'part')} ${wasOrWere(verified.length)} verified`
-    return pass(
-      accepted.length === 0 ? count : `${count}, and the topology accepts the loss of ${nameAll(itemsOf(accepted))}`,
-    )
+    const summary =
+      accepted.length === 0 ? count : `${count}, and the topology accepts the loss of ${nameAll(itemsOf(accepted))}`
+    const { partialTables = [] } = drill.context.record.evidence.appState!
+    if (partialTables.length === 0) return pass(summary)
+    const rows = `${formatCount(rowsPerSample, 'row')} of ${formatFirstFew(partialTables, maxNamed)}`
+    return pass(`${summary}. Only the first ${rows} were compared`)
   },
 }
 

@@ -40,17 +40,36 @@ export const tablesReply = z.object({
   isOnlyRead: z.boolean(),
 })
 
-const digests = z.array(z.string().regex(/^[\da-f]{32}$/)).readonly()
+export const rowsPerSample = 5000
+
+/** The digest of a row's primary key, or of the whole row if its table has none. */
+const rowId = z.string().regex(/^[\da-f]{16}$/)
+/** Stands for a value that the app changes. */
+const anyValue = '*'
+
+/** Replaces the digests in which two readings of a row differ with a wildcard. */
+export function keepStableValues(earlier: string, later: string): string {
+  const values = later.split(' ')
+  return earlier.replaceAll(/\S+/g, (value) => (values.shift() === value ? value : anyValue))
+}
+
+export const isStable = (row: string): boolean => !row.includes(anyValue)
+
+/** Whether a row still exists, with all the values that are followed. */
+export const isUnchanged = (followed: string, row: string | undefined): boolean =>
+  row !== undefined && (row === followed || keepStableValues(followed, row) === followed)
 
 const tableSample = z.object({
   store: z.string(),
   /** The table's exact name, and the one by which `accept.tables` lists it. */
   table: z.string(),
   name: z.string(),
-  /** The MD5 digests of some of its rows. */
-  digests,
-  /** The digests that vanished while a user's command ran. If one is still missing, the table is unverified. */
-  suspects: digests.optional(),
+  /** By row, the digests of its values, separated by spaces. */
+  rows: z.record(rowId, z.string()),
+  /** Set if the table may have more rows than were read. */
+  isPartial: z.boolean(),
+  /** The rows that changed while a user's command ran. If one still differs, the table is unverified. */
+  suspects: z.array(rowId).readonly().optional(),
   /** Set in a reply if statements may have removed the missing rows. The server cannot tell who has sent them. */
   mayHaveChanged: z.literal(true).optional(),
 })
