@@ -289,6 +289,16 @@ export const entries: readonly Entry[] = [
     caughtBy: /^parts-survive nothing shows that worker-east would survive/,
     why: 'The workers differ in their commands, and nothing states that they do the same work.',
   }),
+  variantOf('regional-worker-hung', 'regional-copies/lose-east.yaml', 'WEST_APP=app-east', {
+    verdict: 'unknown',
+    caughtBy: /^parts-survive nothing shows that worker would survive/,
+    why: 'The surviving worker calls the lost region, and does nothing until that returns.',
+  }),
+  variantOf('regional-worker-other-queue', 'regional-copies/lose-east.yaml', 'WEST_QUEUE=sms', {
+    verdict: 'unknown',
+    caughtBy: /^parts-survive nothing shows that mailer-east would survive/,
+    why: 'The mailers have the same command, but only the lost one serves the queue of mails.',
+  }),
   variantOf('regional-worker-aliased', 'regional-copies/lose-east.yaml', 'WEST_ALIAS=worker', {
     verdict: 'pass',
     why: 'The workers share a network alias, and the workload calls each app in its own region.',

@@ -219,17 +219,14 @@ function markPackaged(instance: Instance, outline: Outline): Instance {
   return build === undefined ? { ...instance, isPackaged: true } : instance
 }
 
-/** Identifies an instance's image. Tags are ignored, because the two sides of a blue-green deployment differ in them. */
-export function imageKeyOf({ source }: Instance, outline: Outline): string {
-  const { build, image } = outline.services.get(source)!
-  return JSON.stringify(build ?? image?.replace(/[:@][^/]*$/, ''))
-}
-
-/** Sets `copyOf` if an earlier service runs the same program. */
+/**
+ * Sets `copyOf` if an earlier service runs the same program. Image tags are ignored, because the two sides of a
+ * blue-green deployment run different versions.
+ */
 function withOriginal(instance: Instance, all: readonly Instance[], outline: Outline): Instance {
-  const programOf = (other: Instance): string => {
-    const { entrypoint, command } = outline.services.get(other.source)!
-    return JSON.stringify([imageKeyOf(other, outline), entrypoint, command])
+  const programOf = ({ source }: Instance): string => {
+    const { build, image, entrypoint, command } = outline.services.get(source)!
+    return JSON.stringify([build ?? image?.replace(/[:@][^/]*$/, ''), entrypoint, command])
   }
   const original = all.find((other) => programOf(other) === programOf(instance))!
   return original === instance ? instance : { ...instance, copyOf: original.service }

@@ -1,4 +1,5 @@
 // Pairs each service that no longer serves with its successor, and lists the parts that had to move with it.
+import { isDeepStrictEqual } from 'node:util'
 import { findScheme } from '#databases/registry.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { clockFolder } from '#schema/faults/clock-skew.ts'
@@ -9,7 +10,7 @@ import { acceptedPathsOf } from '#schema/topology/accept.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { isWithinPath } from '#util/paths.ts'
 import { addedVolumePrefix, otherNames, writableSourcesOf } from '../load/compose-model.ts'
-import { type Definition, imageKeyOf, reloadDefinition } from '../load/definition.ts'
+import { type Definition, reloadDefinition } from '../load/definition.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
 import { defaultPortOf } from '../load/recognize.ts'
 import type { Instance } from '../topology.ts'
@@ -107,34 +108,39 @@ async function findServing(
 }
 
 /**
- * Finds the instance that replaces a lost one. A shared name is the best evidence. Otherwise, members replace each
- * other, as do apps that run the same program, and those that the workload calls in different regions.
+ * Finds the instance that replaces a lost one. The user states that with a shared name, or with a workload that calls
+ * them in different regions. Otherwise, members replace each other, as do apps that run the same program.
  */
 export function findSuccessor(lost: Instance, serving: readonly Instance[], namesOf: NamesOf) {
   for (const name of namesOf(lost)) {
     const named = serving.filter((other) => namesOf(other).includes(name))
     const successor = named.find(({ replica }) => replica === lost.replica) ?? named[0]
-    if (successor !== undefined) return { successor, name }
+    if (successor !== undefined) return { successor, name, isStated: true }
   }
+  const counterpart = serving.find(({ service }) => lost.counterparts?.includes(service))
   const programOf = ({ copyOf, service }: Instance): string => copyOf ?? service
-  const successor =
-    serving.find((other) =>
-      lost.role === 'replica' ? other.role === 'replica' : programOf(other) === programOf(lost),
-    ) ?? serving.find(({ service }) => lost.counterparts?.includes(service))
-  return { successor, name: namesOf(lost)[0]! }
+  const similar = serving.find((other) =>
+    lost.role === 'replica' ? other.role === 'replica' : programOf(other) === programOf(lost),
+  )
+  return { successor: counterpart ?? similar, name: namesOf(lost)[0]!, isStated: counterpart !== undefined }
 }
 
-/**
- * Finds a service of another region that has the image of a lost one, and replaces no other. Its command differs, so it
- * may be a copy with the arguments of its region, or a different program, such as a web server beside a worker.
- */
-function findPossibleSuccessor(lost: Instance, serving: readonly Instance[], scene: Scene): Instance | undefined {
-  const { definition, displaced, succession } = scene
-  const namesOf = succession.namesIn(definition)
+/** Whether two instances get the same variables and files, which may select their work, such as a queue. */
+function haveSameSettings({ outline }: Definition, ...instances: readonly [Instance, Instance]): boolean {
+  const [first, second] = instances.map(({ source }) => {
+    const { environment, volumes, configs, secrets, working_dir: folder } = outline.services.get(source)!
+    return [environment, volumes.filter(({ type }) => type === 'bind'), configs, secrets, folder]
+  })
+  return isDeepStrictEqual(first, second)
+}
+
+/** The services of other regions that replace no lost one. Any of them may do this one's work with another program. */
+function findPossibleSuccessors(lost: Instance, serving: readonly Instance[], scene: Scene): readonly string[] {
+  const namesOf = scene.succession.namesIn(scene.definition)
   return serving
     .filter((other) => other.site !== lost.site && !isStore(other))
-    .filter((other) => imageKeyOf(other, definition.outline) === imageKeyOf(lost, definition.outline))
-    .find((other) => displaced.every(({ holder }) => findSuccessor(holder, [other], namesOf).successor === undefined))
+    .filter((other) => scene.displaced.every(({ holder }) => !findSuccessor(holder, [other], namesOf).successor))
+    .map(({ service }) => service)
 }
 
 /** The mounts whose contents can change: the writable ones, and those that a job fills. */
@@ -188,6 +194,7 @@ export interface Displaced extends Storage {
   readonly holder: Instance
   readonly successor: Instance | undefined
   readonly stoppedSuccessor: StateItem['stoppedSuccessor']
+  readonly hasOtherSettings: boolean
   /** The paths that the topology copies or accepts. */
   readonly stated: readonly string[]
 }
@@ -296,23 +303,26 @@ export async function compareHolders(
     record.faults.some((fault) => fault.kind === 'disk-loss' && hasTarget(fault, service))
   const affected = [...before].filter(([holder]) => !serving.includes(holder) || hasLostDisk(holder))
   const displaced = await Array.fromAsync(affected, async ([holder, storage]): Promise<Displaced> => {
-    const { successor, name } = findSuccessor(holder, serving.includes(holder) ? [holder] : serving, namesOf)
+    const twins = serving.filter((other) => haveSameSettings(definition, holder, other))
+    const candidates = serving.includes(holder) ? [holder] : [...twins, ...serving]
+    const { successor, name, isStated } = findSuccessor(holder, candidates, namesOf)
+    const hasOtherSettings = successor !== undefined && !isStated && !twins.includes(successor)
     const stated = [...(copies?.pathsOf(name) ?? []), ...acceptedPathsOf(definition.settings.accept, name)]
     const stoppedSuccessor = successor ? undefined : await succession.findStoppedSuccessor?.(holder, name, namesOf)
-    return { ...storage, name, holder, successor, stoppedSuccessor, stated }
+    return { ...storage, name, holder, successor, stoppedSuccessor, hasOtherSettings, stated }
   })
   // Only those copies are known to keep the times of files.
   const fault = copies && record.faults.findLast(isMainFault)
   const undisturbed = fault && { fromMs: originWallMs, toMs: originWallMs + sinceMs(record.originNs, fault.lastNs) }
   const scene = { world, definition, displaced, undisturbed, record, succession }
   const items = displaced.map(async (service): Promise<readonly InventoryItem[]> => {
-    const { holder, successor, stoppedSuccessor, mounts } = service
+    const { holder, successor, stoppedSuccessor, hasOtherSettings, mounts } = service
     if (isStore(holder) || (mounts.length === 0 && isKnownServer(definition, service)))
       return describeStore(scene, service)
     // A standby may have stopped because it lacks its files.
     const files = successor || stoppedSuccessor ? await describeFiles(scene, service) : []
-    const possibleSuccessor = successor ? undefined : findPossibleSuccessor(holder, serving, scene)?.service
-    return [{ ...itemOf(service, 'service'), stoppedSuccessor, possibleSuccessor }, ...files]
+    const possibleSuccessors = successor ? undefined : findPossibleSuccessors(holder, serving, scene)
+    return [{ ...itemOf(service, 'service'), stoppedSuccessor, hasOtherSettings, possibleSuccessors }, ...files]
   })
   return (await Promise.all(items)).flat()
 }

@@ -87,8 +87,10 @@ const stateItem = z.object({
   successor: z.string().nullable(),
   /** Set for a store or a service if the container that should have replaced it does not run. */
   stoppedSuccessor: z.object({ name: z.string(), wasStarted: z.boolean() }).optional(),
-  /** Set for a service without a successor if another region runs its image with a different command. */
-  possibleSuccessor: z.string().optional(),
+  /** For a service without a successor, the services of other regions that replace no other. */
+  possibleSuccessors: z.array(z.string()).readonly().optional(),
+  /** Set for a service if its successor only runs the same program, with other variables or files. */
+  hasOtherSettings: z.boolean().optional(),
   /** Absent for a service, and if only the user knows how the data is transferred. */
   transfer: transfer.optional(),
   /** A folder, a single file, or the name of a table. */
@@ -149,6 +151,8 @@ export const appStateEvidence = z.object({
   collectedMs: z.number().optional(),
   /** True if the app was too slow, or limited the request rate, to collect all pages that it links to. */
   isCutShort: z.boolean().optional(),
+  /** The tables that were too large for all their rows to be compared. */
+  partialTables: z.array(z.string()).readonly().optional(),
   /** Set if firedrill could not collect or compare the pages. */
   error: z.string().optional(),
 })

@@ -7,7 +7,7 @@ import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
 import { isAccepted } from './accepted-parts.ts'
-import { findStandbyDifference } from './standby-work.ts'
+import { findIdleSuccessor, findStandbyDifference, isWorker } from './standby-work.ts'
 import { callersIn, edgesOf } from '#judge/measure/services/dependencies.ts'
 
 export interface Assessment {
@@ -22,6 +22,8 @@ export interface Assessment {
 const verified = (evidence: string): Assessment => ({ state: 'verified', evidence })
 const lost = (evidence: string): Assessment => ({ state: 'lost', evidence })
 const unverified = (evidence: string): Assessment => ({ state: 'unverified', evidence })
+
+const aliasHint = 'give both the same network alias'
 
 const disposableName =
   /(^|[/._-])(logs?|(op)?caches?|te?mp|npm|node_modules|__pycache__|pid|lock)$|^(\/var)?\/(log|cache|run)(\/|$)/i
@@ -44,21 +46,26 @@ function findMissingStep({ successor, stoppedSuccessor, transfer }: StateItem): 
   return undefined
 }
 
-function assessAbsent({ holder, possibleSuccessor }: StateItem, record: DrillRecord): Assessment {
+function assessAbsent({ holder, possibleSuccessors = [] }: StateItem, record: DrillRecord): Assessment {
   const callers = findCallers(record, holder)
   const evidence =
     callers.length === 0 ? 'nothing replaces it' : `${formatList(callers)} used it, and nothing replaces it`
   // If a fault names the container itself, its absence is the fault, and other rules judge its return.
   const isTarget = record.faults.some((fault) => fault.kind.startsWith('container-') && hasTarget(fault, holder))
   if (isTarget) return { state: 'incidental', evidence }
-  if (possibleSuccessor === undefined) return lost(evidence)
+  if (possibleSuccessors.length === 0) return lost(evidence)
   return unverified(
-    `${possibleSuccessor} has its image but another command; if they do the same work, give both the same network alias`,
+    `nothing is known to replace it; if ${formatList(possibleSuccessors, 'disjunction')} does, ${aliasHint}`,
   )
 }
 
 function assessService(item: StateItem, record: DrillRecord): Assessment {
-  const difference = findStandbyDifference(item, record)
+  // The load shows whether the successor of any other service does the same work.
+  if (item.hasOtherSettings && isWorker(item.holder, record))
+    return unverified(
+      `${item.successor} runs its program, but with other settings; if any service does its work, ${aliasHint}`,
+    )
+  const difference = findStandbyDifference(item, record) ?? findIdleSuccessor(item, record)
   return difference === undefined ? verified(`${item.successor} runs without a new symptom`) : unverified(difference)
 }
 

@@ -21,11 +21,10 @@ function suggest(part: Part, transfers: TransferSettings): readonly Suggestion[]
     ]
   }
   if (item.stoppedSuccessor !== undefined) return []
-  const successor = item.successor ?? item.possibleSuccessor
-  if (item.kind !== 'files' && successor === undefined)
+  if (item.kind !== 'files' && item.successor === null)
     return [suggestAccepting(location, 'only if the app can do without it; otherwise run it in every region')]
   if (item.kind === 'service')
-    return [suggestAccepting(location, `only if you have checked that ${successor} does its work`)]
+    return [suggestAccepting(location, `only if you have checked that ${item.successor} does its work`)]
   return transfers.suggest(part)
 }
 

@@ -1,9 +1,10 @@
 // Compares the work of a service's standby with that of the original before the fault. The rule `service-recovery`
 // cannot do that, because a standby has no healthy period, and is stopped again at the end of a drill.
-import { DependencyMap, edgesOf, findRecurringUse, totalOf } from '#judge/measure/services/dependencies.ts'
+import { DependencyMap, edgesOf, findRecurringUse, intervalMs, totalOf } from '#judge/measure/services/dependencies.ts'
 import { messageOfLine, mostTelling } from '#judge/measure/services/error-lines.ts'
 import { countLines, isAccepted, kindsOf, searchIn, templatesOf } from '#judge/measure/services/log-kinds.ts'
 import { countRounds, longestGapMs, silenceMs } from '#judge/measure/services/recurrence.ts'
+import { hasTarget, isMainFault } from '#schema/journal/journal.ts'
 import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
 import type { ObservedService } from '#schema/record/service-recovery.ts'
@@ -25,7 +26,7 @@ interface Takeover {
 
 /** The last part of `served`. It is long enough that an event which recurred at these times must occur in it. */
 function latestIn(served: Span, timesMs: readonly number[]): Span {
-  return { ...served, fromMs: served.toMs - silenceMs(timesMs.slice(-policy.minRounds)) }
+  return { ...served, fromMs: Math.max(served.fromMs, served.toMs - silenceMs(timesMs.slice(-policy.minRounds))) }
 }
 
 function findMissingCalls({
@@ -80,6 +81,26 @@ function findNewLine({ record, original, standby, disturbedMs, served }: Takeove
   )
 }
 
+/** Requests verify a service that they reach, but only its own activity shows that a worker does anything. */
+export function isWorker(service: string, { evidence: { services, traffic = [] } }: DrillRecord): boolean {
+  return new DependencyMap(services?.services ?? [], traffic).unreachable.some(({ name }) => name === service)
+}
+
+/** Describes the calls of a lost worker that its successor in one of the user's own regions did not make in the end. */
+export function findIdleSuccessor({ holder, successor }: StateItem, record: DrillRecord): string | undefined {
+  const { faults, originNs, evidence, runbook } = record
+  const [original, standby] = [holder, successor].map((name) =>
+    evidence.services?.services.find((service) => service.name === name),
+  )
+  const fault = faults.find((candidate) => isMainFault(candidate) && hasTarget(candidate, holder))
+  if (!original || !standby || !fault || runbook.topology.standbyServices || !isWorker(holder, record)) return undefined
+  const disturbedMs = sinceMs(originNs, fault.firstNs)
+  const endNs = fault.endedNs ?? fault.healBeganNs ?? fault.healedNs
+  const toMs = Math.min(evidence.services!.observed.toMs, endNs === null ? Infinity : sinceMs(originNs, endNs))
+  const served = { fromMs: sinceMs(originNs, fault.lastNs) + intervalMs, toMs }
+  return findMissingCalls({ record, original, standby, disturbedMs, served })
+}
+
 /** Describes how a running standby differs from its original. Undefined if it does not, or if the item is no such service. */
 export function findStandbyDifference({ holder, successor }: StateItem, record: DrillRecord): string | undefined {
   const { steps, originNs, evidence } = record
@@ -96,8 +117,6 @@ export function findStandbyDifference({ holder, successor }: StateItem, record: 
   const toMs = Math.min(observed.toMs, endNs === undefined ? Infinity : sinceMs(originNs, endNs))
   const served = { fromMs: sinceMs(originNs, move.toNs), toMs }
   const takeover = { record, original, standby, disturbedMs: sinceMs(originNs, first.fromNs), served }
-  // Requests verify a service that they reach, but only its own activity shows that a worker does anything.
-  const { unreachable } = new DependencyMap(evidence.services!.services, evidence.traffic ?? [])
-  const checks = unreachable.includes(original) ? [findMissingCalls, findMissingLine, findNewLine] : [findNewLine]
+  const checks = isWorker(holder, record) ? [findMissingCalls, findMissingLine, findNewLine] : [findNewLine]
   return checks.map((check) => check(takeover)).find(Boolean)
 }

@@ -10,19 +10,23 @@ const folder = 'test/fixtures/regional-copies'
 
 afterEach(() => firedrill('down', '--world', world))
 
-/** Returns the state of each part, as in `app verified`. */
+/** Returns the parts that were not verified, as in `app lost`. */
 async function loseRegion(topology: string, ...options: readonly string[]): Promise<readonly string[]> {
   const common = ['--topology', `${folder}/${topology}`, '--world', world, '--no-dashboard', '--json']
   const { stdout, stderr } = await firedrill('run', `${folder}/lose-east.yaml`, ...common, ...options)
   assert.notEqual(stdout, '', stderr)
-  return journal.parse(JSON.parse(stdout)).state!.rows.map(({ location, state }) => `${location} ${state}`)
+  return journal
+    .parse(JSON.parse(stdout))
+    .state!.rows.filter(({ isOpen }) => isOpen)
+    .map(({ location, state }) => `${location} ${state}`)
 }
 
 void test('the app of another region replaces the app, but not the worker', async () => {
-  assert.deepEqual(await loseRegion('one-worker.yaml'), ['worker-east lost', 'app-east verified'])
+  assert.deepEqual(await loseRegion('one-worker.yaml'), ['worker-east lost'])
 })
 
-void test('a worker with other arguments is unverified unless it shares an alias', async () => {
-  const parts = await loseRegion('topology.yaml', '--set', 'topology.environment.WEST_ALIAS=other')
-  assert.deepEqual(parts, ['worker-east unverified', 'app-east verified'])
+void test('a worker is unverified if its copy has other arguments or other variables', async () => {
+  const settings = ['WEST_ALIAS=other', 'WEST_QUEUE=sms'].map((text) => `--set=topology.environment.${text}`)
+  const parts = await loseRegion('topology.yaml', ...settings)
+  assert.deepEqual(parts.toSorted(), ['mailer-east unverified', 'worker-east unverified'])
 })
