@@ -59,11 +59,14 @@ function watch(scenario: string, truth: Truth): Entry {
   return { name: `watch-${scenario}`, script: 'test/corpus/watch.ts', command: [scenario], truth }
 }
 
-/** @param runbook in test/fixtures/, next to its topology */
-function variantOf(name: string, runbook: string, variable: string, truth: Truth): Entry {
+/**
+ * @param runbook in test/fixtures/, next to its topology
+ * @param variables each as `NAME=VALUE`, separated by spaces
+ */
+function variantOf(name: string, runbook: string, variables: string, truth: Truth): Entry {
   const path = join('test/fixtures', runbook)
-  const topology = ['--topology', join(dirname(path), 'topology.yaml'), '--set', `topology.environment.${variable}`]
-  return { name, command: ['run', path, ...topology], truth }
+  const settings = variables.split(' ').flatMap((variable) => ['--set', `topology.environment.${variable}`])
+  return { name, command: ['run', path, '--topology', join(dirname(path), 'topology.yaml'), ...settings], truth }
 }
 
 function kill(name: string, service: string, truth: Truth): Entry {
@@ -284,7 +287,7 @@ export const entries: readonly Entry[] = [
       why: "Only the lost region has a worker. The other region's app has the same image, but replaces the lost app.",
     },
   },
-  variantOf('regional-worker-unstated', 'regional-copies/lose-east.yaml', 'WEST_ALIAS=other', {
+  variantOf('regional-worker-unstated', 'regional-copies/lose-east.yaml', 'WEST_ALIAS=other WEST_ARGUMENT=west', {
     verdict: 'unknown',
     caughtBy: /^parts-survive nothing shows that worker-east would survive/,
     why: 'The workers differ in their commands, and nothing states that they do the same work.',
@@ -292,16 +295,26 @@ export const entries: readonly Entry[] = [
   variantOf('regional-worker-hung', 'regional-copies/lose-east.yaml', 'WEST_APP=app-east', {
     verdict: 'unknown',
     caughtBy: /^parts-survive nothing shows that worker would survive/,
-    why: 'The surviving worker calls the lost region, and does nothing until that returns.',
+    why: 'The surviving worker reports to the lost region, and so to nobody until that returns.',
   }),
-  variantOf('regional-worker-other-queue', 'regional-copies/lose-east.yaml', 'WEST_QUEUE=sms', {
+  variantOf('regional-worker-other-settings', 'regional-copies/lose-east.yaml', 'WEST_ALIAS=other', {
     verdict: 'unknown',
-    caughtBy: /^parts-survive nothing shows that mailer-east would survive/,
-    why: 'The mailers have the same command, but only the lost one serves the queue of mails.',
+    caughtBy: /^parts-survive nothing shows that worker-east would survive/,
+    why: 'The workers have the same command, but their variables could select other work.',
   }),
+  {
+    name: 'regional-worker-only-polls',
+    command: ['run', `${regionalCopies}/lose-east.yaml`, '--topology', `${regionalCopies}/no-effect.yaml`],
+    truth: {
+      verdict: 'unknown',
+      caughtBy: /^parts-survive nothing shows that worker would survive/,
+      cause: /may only be polling/,
+      why: 'The lost worker keeps its lock. The other one makes the same calls as before, but does no job.',
+    },
+  },
   variantOf('regional-worker-aliased', 'regional-copies/lose-east.yaml', 'WEST_ALIAS=worker', {
     verdict: 'pass',
-    why: 'The workers share a network alias, and the workload calls each app in its own region.',
+    why: 'The workers share a network alias, the lock expires, and the effects show that the surviving worker does the jobs.',
   }),
   // Only a heavily overloaded machine can record this one again.
   logicalSlot(

@@ -121,6 +121,11 @@ export const secondRegionEntries: readonly Entry[] = [
     caughtBy: /^parts-survive (?!.*db:starts).*db:recipients/,
     why: 'A script overwrites a row that no request uses. The app updates a row of another table when it starts.',
   }),
+  recoveryPlan('updated-notes', {
+    verdict: 'unknown',
+    caughtBy: /^parts-survive nothing shows that db:notes would survive/,
+    why: 'A script hides the newest notes, which the load wrote. No request reads that column.',
+  }),
   standby('idle', 'none', {
     verdict: 'pass',
     cause: /app-b called updates.example.com. The topology accepts that/,

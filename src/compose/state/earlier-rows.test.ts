@@ -61,3 +61,34 @@ const cases: readonly (readonly [title: string, turns: string, isSuspect: boolea
 for (const [title, turns, isSuspect] of cases)
   test(`a row is ${isSuspect ? 'a' : 'no'} suspect if ${title}`, async () =>
     assert.equal(await isSuspectAfter(turns.split(' ').map((turn) => turn.split(':') as unknown as Turn)), isSuspect))
+
+/** @param counts the server's count of changes before the load and the fault, after a script, and after the recovery */
+async function countChangedRows(counts: readonly number[], gainsRows: boolean): Promise<number | undefined> {
+  let turn = 0
+  async function control(_client: string, { path }: { path: string }) {
+    const rows = { first: 'value', ...(turn > 0 && gainsRows && { later: 'value' }) }
+    const sample = { store: 'db', table: 'notes', name: 'notes', rows, isPartial: false, changes: counts[turn] }
+    return { samples: path.endsWith('lost') ? [] : [sample] }
+  }
+  const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, automaticSuccession)
+  for (; turn < 2; turn++) await rows.sample(na)
+  for (const step of [steps.fault, steps.script, steps.start]) {
+    using _watch = await rows.watch(step as SingleStep)
+    await setImmediate()
+  }
+  turn++
+  return (await rows.findLost(na, new AbortController().signal))[0]?.changedRows
+}
+
+const counted: readonly (readonly [title: string, counts: number[], gainsRows: boolean, changedRows?: number])[] = [
+  ['a script changes rows of the load', [3, 3, 20, 20], true, 20],
+  ['a promoted replica has counted nothing', [3, 3, 0, 0], true],
+  ['a restored server has kept its count', [3, 3, 3, 3], true],
+  ['the app changes rows after the script', [3, 3, 0, 9], true],
+  ['the app changed rows under the load too', [3, 8, 20, 20], true],
+  ['every row is compared', [3, 3, 20, 20], false],
+]
+
+for (const [title, counts, gainsRows, changedRows] of counted)
+  test(`the count of changes ${changedRows ? 'raises a' : 'raises no'} doubt if ${title}`, async () =>
+    assert.equal(await countChangedRows(counts, gainsRows), changedRows))

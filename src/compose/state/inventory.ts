@@ -134,6 +134,22 @@ function haveSameSettings({ outline }: Definition, ...instances: readonly [Insta
   return isDeepStrictEqual(first, second)
 }
 
+/** Like `findSuccessor`, but prefers an instance with the same settings, and says if nothing states that another will do. */
+export function chooseSuccessor(
+  lost: Instance,
+  serving: readonly Instance[],
+  definition: Definition,
+  namesOf: NamesOf,
+) {
+  const twins = serving.filter((other) => haveSameSettings(definition, lost, other))
+  const { successor, name, isStated } = findSuccessor(
+    lost,
+    serving.includes(lost) ? [lost] : [...twins, ...serving],
+    namesOf,
+  )
+  return { successor, name, hasOtherSettings: successor !== undefined && !isStated && !twins.includes(successor) }
+}
+
 /** The services of other regions that replace no lost one. Any of them may do this one's work with another program. */
 function findPossibleSuccessors(lost: Instance, serving: readonly Instance[], scene: Scene): readonly string[] {
   const namesOf = scene.succession.namesIn(scene.definition)
@@ -303,10 +319,7 @@ export async function compareHolders(
     record.faults.some((fault) => fault.kind === 'disk-loss' && hasTarget(fault, service))
   const affected = [...before].filter(([holder]) => !serving.includes(holder) || hasLostDisk(holder))
   const displaced = await Array.fromAsync(affected, async ([holder, storage]): Promise<Displaced> => {
-    const twins = serving.filter((other) => haveSameSettings(definition, holder, other))
-    const candidates = serving.includes(holder) ? [holder] : [...twins, ...serving]
-    const { successor, name, isStated } = findSuccessor(holder, candidates, namesOf)
-    const hasOtherSettings = successor !== undefined && !isStated && !twins.includes(successor)
+    const { successor, name, hasOtherSettings } = chooseSuccessor(holder, serving, definition, namesOf)
     const stated = [...(copies?.pathsOf(name) ?? []), ...acceptedPathsOf(definition.settings.accept, name)]
     const stoppedSuccessor = successor ? undefined : await succession.findStoppedSuccessor?.(holder, name, namesOf)
     return { ...storage, name, holder, successor, stoppedSuccessor, hasOtherSettings, stated }

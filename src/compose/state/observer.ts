@@ -266,13 +266,14 @@ class StateObservation implements Observation {
     return stores.flatMap(({ service, holder, successor }) =>
       lost
         .filter(({ store }) => store === holder)
-        .map(({ name: path, mayHaveChanged }): InventoryItem => ({
+        .map(({ name: path, mayHaveChanged, changedRows }): InventoryItem => ({
           kind: 'table',
           service,
           holder,
           successor,
           path,
           mayHaveChanged,
+          changedRows,
         })),
     )
   }

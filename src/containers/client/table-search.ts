@@ -132,10 +132,11 @@ export class KeyTables {
 
   async sample(): Promise<readonly TableSample[]> {
     const samples: TableSample[] = []
-    await this.#forEachTable(async (place, { digestQuery }, select) => {
+    await this.#forEachTable(async (place, { changes, digestQuery }, select) => {
       if (this.#settings.ignored.includes(place.name)) return
       const texts = await select(digestQuery(rowsPerSample), place.name)
-      if (texts.length > 0) samples.push({ ...place, rows: byId(texts), isPartial: texts.length === rowsPerSample })
+      const sample = { ...place, rows: byId(texts), isPartial: texts.length === rowsPerSample }
+      if (texts.length > 0) samples.push({ ...sample, changes: changes && changes.updated + changes.deleted })
     })
     return samples
   }

@@ -68,6 +68,8 @@ const tableSample = z.object({
   rows: z.record(rowId, z.string()),
   /** Set if the table may have more rows than were read. */
   isPartial: z.boolean(),
+  /** The number of rows that this server has updated or deleted in the table. Absent if it does not count them. */
+  changes: z.int().optional(),
   /** The rows that changed while a user's command ran. If one still differs, the table is unverified. */
   suspects: z.array(rowId).readonly().optional(),
   /** Set in a reply if statements may have removed the missing rows. The server cannot tell who has sent them. */

@@ -112,6 +112,8 @@ const stateItem = z.object({
   examples: z.object({ missing: z.string(), different: z.string() }).partial().optional(),
   /** Set for a table whose missing rows were perhaps updated or deleted, by the app or by a command. */
   mayHaveChanged: z.boolean().optional(),
+  /** For a table to which the app only added rows, the number that were updated or deleted while a command ran. */
+  changedRows: z.int().optional(),
   /** The kind of a store, such as `redis`. */
   product: z.string().optional(),
   /** Set for the store in which the drill looks up its writes. */

@@ -142,10 +142,15 @@ export class DependencyMap {
     return left.replace(/[-_]?\d+$/, '') === right.replace(/[-_]?\d+$/, '')
   }
 
+  /** The services that a request can reach. */
+  get reachable(): readonly string[] {
+    const names = [...this.#services.keys()]
+    return connectedTo([loadClients], names, (caller, callee) => this.between([caller], [callee]).length > 0)
+  }
+
   /** The services other than stores that no request can reach. */
   get unreachable(): readonly ObservedService[] {
-    const names = [...this.#services.keys()]
-    const called = connectedTo([loadClients], names, (caller, callee) => this.between([caller], [callee]).length > 0)
+    const called = this.reachable
     return [...this.#services.values()].filter(
       ({ name }) => !this.isStore(name) && !this.peersOf(name).some((peer) => called.includes(peer)),
     )

@@ -7,7 +7,7 @@ import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
 import { isAccepted } from './accepted-parts.ts'
-import { findIdleSuccessor, findStandbyDifference, isWorker } from './standby-work.ts'
+import { aliasHint, findDoubtAboutWork } from './standby-work.ts'
 import { callersIn, edgesOf } from '#judge/measure/services/dependencies.ts'
 
 export interface Assessment {
@@ -22,8 +22,6 @@ export interface Assessment {
 const verified = (evidence: string): Assessment => ({ state: 'verified', evidence })
 const lost = (evidence: string): Assessment => ({ state: 'lost', evidence })
 const unverified = (evidence: string): Assessment => ({ state: 'unverified', evidence })
-
-const aliasHint = 'give both the same network alias'
 
 const disposableName =
   /(^|[/._-])(logs?|(op)?caches?|te?mp|npm|node_modules|__pycache__|pid|lock)$|^(\/var)?\/(log|cache|run)(\/|$)/i
@@ -60,13 +58,8 @@ function assessAbsent({ holder, possibleSuccessors = [] }: StateItem, record: Dr
 }
 
 function assessService(item: StateItem, record: DrillRecord): Assessment {
-  // The load shows whether the successor of any other service does the same work.
-  if (item.hasOtherSettings && isWorker(item.holder, record))
-    return unverified(
-      `${item.successor} runs its program, but with other settings; if any service does its work, ${aliasHint}`,
-    )
-  const difference = findStandbyDifference(item, record) ?? findIdleSuccessor(item, record)
-  return difference === undefined ? verified(`${item.successor} runs without a new symptom`) : unverified(difference)
+  const doubt = findDoubtAboutWork(item, record)
+  return doubt === undefined ? verified(`${item.successor} runs without a new symptom`) : unverified(doubt)
 }
 
 function assessDatabase({ stack, lost: lostWrites, lostMarkers }: History): Assessment {
@@ -97,9 +90,12 @@ function assessStore({ holder, successor, transfer }: StateItem, record: DrillRe
   return lost(`${formatList(callers)} used it, and its successor starts empty`)
 }
 
-function assessTable({ holder, successor, transfer, mayHaveChanged }: StateItem, { lostMarkers }: History): Assessment {
+function assessTable(item: StateItem, { lostMarkers }: History): Assessment {
+  const { holder, successor, transfer, mayHaveChanged, changedRows } = item
   if (transfer?.method === 'none') return lost('a replica has no rows of an unlogged table')
   const source = successor === holder ? 'the restore' : 'the recovery plan'
+  if (changedRows !== undefined)
+    return unverified(`${formatCount(changedRows, 'row')} changed during ${source}, but the app only added rows`)
   const assessment = mayHaveChanged
     ? unverified(`rows from before the load differ or are gone, and ${source} may be the cause`)
     : lost(`rows from before the load are missing after ${source}`)

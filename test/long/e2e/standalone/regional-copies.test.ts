@@ -11,9 +11,9 @@ const folder = 'test/fixtures/regional-copies'
 afterEach(() => firedrill('down', '--world', world))
 
 /** Returns the parts that were not verified, as in `app lost`. */
-async function loseRegion(topology: string, ...options: readonly string[]): Promise<readonly string[]> {
+async function loseRegion(topology: string): Promise<readonly string[]> {
   const common = ['--topology', `${folder}/${topology}`, '--world', world, '--no-dashboard', '--json']
-  const { stdout, stderr } = await firedrill('run', `${folder}/lose-east.yaml`, ...common, ...options)
+  const { stdout, stderr } = await firedrill('run', `${folder}/lose-east.yaml`, ...common)
   assert.notEqual(stdout, '', stderr)
   return journal
     .parse(JSON.parse(stdout))
@@ -25,8 +25,10 @@ void test('the app of another region replaces the app, but not the worker', asyn
   assert.deepEqual(await loseRegion('one-worker.yaml'), ['worker-east lost'])
 })
 
-void test('a worker is unverified if its copy has other arguments or other variables', async () => {
-  const settings = ['WEST_ALIAS=other', 'WEST_QUEUE=sms'].map((text) => `--set=topology.environment.${text}`)
-  const parts = await loseRegion('topology.yaml', ...settings)
-  assert.deepEqual(parts.toSorted(), ['mailer-east unverified', 'worker-east unverified'])
+void test('a worker is unverified if its copy may only be polling', async () => {
+  assert.deepEqual(await loseRegion('no-effect.yaml'), ['worker unverified'])
+})
+
+void test('an effect verifies the copy of a worker', async () => {
+  assert.deepEqual(await loseRegion('topology.yaml'), [])
 })
