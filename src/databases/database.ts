@@ -183,6 +183,11 @@ export interface ListedTable {
    * a digest of each of its values, all separated by spaces.
    */
   readonly digestQuery: (rows: number | readonly string[]) => string
+  /**
+   * Names the objects that work for the table, such as `index users_pkey`. A sequence works only if its next value is
+   * above those in its column.
+   */
+  readonly listObjects?: () => Promise<readonly string[]>
 }
 
 export const columnSeparator = '\x1F'

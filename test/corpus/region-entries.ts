@@ -126,6 +126,16 @@ export const secondRegionEntries: readonly Entry[] = [
     caughtBy: /^parts-survive nothing shows that db:notes would survive/,
     why: 'A script hides the newest notes, which the load wrote. No request reads that column.',
   }),
+  recoveryPlan('reset-total', {
+    verdict: 'unknown',
+    caughtBy: /^parts-survive nothing shows that db:totals would survive/,
+    why: 'While the app is stopped, a script overwrites a value that each write changes.',
+  }),
+  recoveryPlan('rewound-sequence', {
+    verdict: 'unknown',
+    caughtBy: /^parts-survive nothing shows that db:tags would survive/,
+    why: 'A script sets back the sequence of a table to which the load adds nothing.',
+  }),
   standby('idle', 'none', {
     verdict: 'pass',
     cause: /app-b called updates.example.com. The topology accepts that/,

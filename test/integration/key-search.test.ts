@@ -168,6 +168,31 @@ test('the search for keys in Postgres', async (context) => {
     assert.deepEqual(await tables.findLost(samples), [{ ...samples[0], mayHaveChanged: true }])
   })
 
+  await context.test('finds a sequence behind its rows, and a missing index, constraint or trigger', async () => {
+    const withRows = (name: string, id: string) =>
+      `CREATE TABLE ${name} (id ${id}, n int); INSERT INTO ${name} (n) SELECT generate_series(1, 9)`
+    await sql(`DROP SCHEMA public CASCADE; CREATE SCHEMA public; CREATE SEQUENCE shared;
+      ${['rewound', 'resynced', 'seeded'].map((name) => withRows(name, 'serial')).join(';')};
+      ${withRows('identities', 'int GENERATED ALWAYS AS IDENTITY')}; ${withRows('unowned', `int DEFAULT nextval('shared')`)};
+      INSERT INTO seeded VALUES (1000);
+      CREATE TABLE indexed (id int UNIQUE); CREATE TABLE checked (id int CONSTRAINT positive CHECK (id > 0));
+      CREATE TABLE audited (id int);
+      CREATE TRIGGER audit BEFORE UPDATE ON audited FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()`)
+    const tables = new KeyTables({ urls: { db: urlOf('postgres') }, ignored: [] }, loadMember)
+    const samples = await tables.sample()
+    await sql(`SELECT setval('rewound_id_seq', 9, false), setval('resynced_id_seq', 10, false), setval('shared', 8);
+      ALTER TABLE identities ALTER id RESTART; ALTER TABLE indexed DROP CONSTRAINT indexed_id_key;
+      ALTER TABLE checked DROP CONSTRAINT positive; ALTER TABLE audited DISABLE TRIGGER audit`)
+    assert.deepEqual((await tables.findLost(samples)).map(({ brokenObject }) => brokenObject!).toSorted(), [
+      'constraint positive',
+      'index indexed_id_key',
+      'sequence identities_id_seq',
+      'sequence rewound_id_seq',
+      'sequence shared',
+      'trigger audit',
+    ])
+  })
+
   await context.test('can begin on a standby', async () => {
     const { insert, expect } = await prepare({ beforeTracking: `${crash}; touch data/standby.signal; ${start}` })
     await shell('pg_ctl -D data promote')

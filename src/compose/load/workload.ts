@@ -287,6 +287,8 @@ function findBypassed({ settings: { workload }, outline, instances }: Context, m
   const isUrl = typeof workload === 'string'
   // Consumers are behind the broker, and cannot be distinguished from other apps.
   if (isUrl ? /[?&]processed=/.test(workload) : 'command' in workload && workload.workloads.includes('queue')) return []
+  // The service that produces an effect is behind the app, even if it starts after it.
+  const hasEffect = !isUrl && 'effect' in workload && workload.effect !== undefined
   const hosts = hostNamesIn(workload).flatMap((name) => findInstances(outline, instances, name))
   const relays = instances
     .filter((instance) => instance.role !== 'job' && members.every((member) => member.instance !== instance))
@@ -295,7 +297,8 @@ function findBypassed({ settings: { workload }, outline, instances }: Context, m
   const isInFront = (relay: Instance): boolean =>
     isDirect ||
     (isUrl && kindOf(outline, relay) !== 'balancer') ||
-    hosts.some(({ source }) => source in (outline.services.get(relay.source)?.depends_on ?? {}))
+    ((!hasEffect || kindOf(outline, relay) === 'balancer') &&
+      hosts.some(({ source }) => source in (outline.services.get(relay.source)?.depends_on ?? {})))
   return relays.filter((relay) => !hosts.includes(relay) && isInFront(relay)).map(({ service }) => service)
 }
 

@@ -63,14 +63,15 @@ for (const [title, turns, isSuspect] of cases)
     assert.equal(await isSuspectAfter(turns.split(' ').map((turn) => turn.split(':') as unknown as Turn)), isSuspect))
 
 /** @param counts the server's count of changes before the load and the fault, after a script, and after the recovery */
-async function countChangedRows(counts: readonly number[], gainsRows: boolean): Promise<number | undefined> {
+async function countChangedRows(counts: readonly number[], gainsRows: boolean, isStopped = false) {
   let turn = 0
   async function control(_client: string, { path }: { path: string }) {
     const rows = { first: 'value', ...(turn > 0 && gainsRows && { later: 'value' }) }
     const sample = { store: 'db', table: 'notes', name: 'notes', rows, isPartial: false, changes: counts[turn] }
     return { samples: path.endsWith('lost') ? [] : [sample] }
   }
-  const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, automaticSuccession)
+  const succession = { ...automaticSuccession, isAppStopped: async () => isStopped }
+  const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, succession)
   for (; turn < 2; turn++) await rows.sample(na)
   for (const step of [steps.fault, steps.script, steps.start]) {
     using _watch = await rows.watch(step as SingleStep)
@@ -92,3 +93,25 @@ const counted: readonly (readonly [title: string, counts: number[], gainsRows: b
 for (const [title, counts, gainsRows, changedRows] of counted)
   test(`the count of changes ${changedRows ? 'raises a' : 'raises no'} doubt if ${title}`, async () =>
     assert.equal(await countChangedRows(counts, gainsRows), changedRows))
+
+test('every change raises a doubt while the app is stopped', async () =>
+  assert.equal(await countChangedRows([3, 8, 20, 20], true, true), 20))
+
+for (const [culprit, mayHaveChanged] of [
+  ['script', undefined],
+  ['start', true],
+] as const)
+  test(`a table that is truncated in the ${culprit} step is ${mayHaveChanged ? 'unverified' : 'lost'}`, async (context) => {
+    let nowMs = 0
+    context.mock.method(performance, 'now', () => (nowMs += 60_000))
+    let current: TableSample['rows'] = { first: 'value' }
+    const control = async () => ({ samples: [{ store: 'db', table: 'report', name: 'report', rows: current }] })
+    const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, automaticSuccession)
+    await rows.sample(na)
+    for (const step of ['fault', 'script', 'start'] as const) {
+      using _watch = await rows.watch(steps[step] as SingleStep)
+      await setImmediate()
+      if (step === culprit) current = {}
+    }
+    assert.equal((await rows.findLost(na, context.signal))[0]?.mayHaveChanged, mayHaveChanged)
+  })

@@ -12,13 +12,18 @@ const timeoutMs = 180_000
 const reportedWithinMs = 11_000
 const intervalMs = 1000
 
-export type DamagedTable = Pick<TableSample, 'store' | 'name'> & Pick<StateItem, 'mayHaveChanged' | 'changedRows'>
+export type DamagedTable = Pick<TableSample, 'store' | 'name'> &
+  Pick<StateItem, 'mayHaveChanged' | 'changedRows' | 'brokenObject'>
 
 function findIn(samples: readonly TableSample[] | undefined, { store, table }: TableSample): TableSample | undefined {
   return samples?.find((other) => other.store === store && other.table === table)
 }
 
-const countRows = (sample: TableSample | undefined): number => Object.keys(sample?.rows ?? {}).length
+/** Undefined if the table is missing or empty. */
+function findRowsIn(samples: readonly TableSample[] | undefined, table: TableSample): TableSample['rows'] | undefined {
+  const { rows = {} } = findIn(samples, table) ?? {}
+  return Object.keys(rows).length === 0 ? undefined : rows
+}
 
 /**
  * Follows the first rows of each table. A value that was the same before the load and before the fault is in every backup
@@ -27,8 +32,9 @@ const countRows = (sample: TableSample | undefined): number => Object.keys(sampl
  * The app may update such a row, but a server does not tell who has done so. The rows are therefore also read around
  * each series of the user's commands, and those that changed meanwhile are suspects.
  *
- * The other rows, such as those of the load, cannot be compared, because the RPO allows any of their earlier states. If
- * the app only added rows to their table, the server's count of changes shows whether a command has touched them.
+ * The other rows, such as those of the load, cannot be compared, because the RPO allows any of their earlier states. The
+ * server's count of changes shows whether a command has touched them, provided that the app cannot be the cause: it
+ * only adds rows to their table, or it is stopped.
  */
 export class EarlierRows {
   readonly #world: ComposeWorld
@@ -38,8 +44,13 @@ export class EarlierRows {
   #samples: readonly TableSample[] | undefined
   /** The rows as read before the current series of commands. For a table that was not read, the sample is used. */
   #beforeCommands: readonly TableSample[] | undefined = []
-  /** The tables with rows that are not followed, and in which the app updated and deleted none before the fault. */
-  #appendOnly: readonly TableSample[] = []
+  /** The tables with rows or values that are not followed, as read before the fault. */
+  #written: readonly (TableSample & Readonly<{ isAppendOnly: boolean }>)[] = []
+  readonly #busyTables = new Set<string>()
+  /** The tables that had all their followed rows after the latest command. */
+  #intact: readonly TableSample[] = []
+  /** Whether the app was stopped when the latest command began. */
+  #isAppStopped: Promise<boolean> | undefined
   readonly #changedByCommands: DamagedTable[] = []
   #hasUnreadCommands = false
   #followsCommand = false
@@ -56,19 +67,29 @@ export class EarlierRows {
     return [...new Set(this.#samples?.filter(({ isPartial }) => isPartial).map(({ name }) => name))]
   }
 
+  /** The tables in which a command's changes to the other rows cannot be told from those of the app. */
+  get busyTables(): readonly string[] {
+    return [...this.#busyTables]
+  }
+
   /** The first call chooses the rows. A later one drops the rows that are gone, and the values that have changed. */
   async sample(area: Area): Promise<void> {
     this.#site = (await this.#succession.findStoreClient?.()) ?? area
     const current = await this.#call('samples')
-    this.#appendOnly = current.filter((now) => {
+    this.#written = current.flatMap((now) => {
+      if (this.#samples === undefined) return []
       const earlier = findIn(this.#samples, now)
-      return now.changes === (earlier?.changes ?? 0) && (now.isPartial || countRows(now) > countRows(earlier))
+      const isAppendOnly = now.changes === (earlier?.changes ?? 0)
+      const hasOtherRows = now.isPartial || Object.keys(now.rows).some((id) => now.rows[id] !== earlier?.rows[id])
+      return hasOtherRows || (!isAppendOnly && now.changes !== undefined) ? { ...now, isAppendOnly } : []
     })
     this.#samples = (this.#samples ?? current).flatMap((sample) => {
-      const now = findIn(current, sample)?.rows ?? {}
-      const kept = Object.entries(sample.rows).filter(([id]) => id in now)
-      const rows = Object.fromEntries(kept.map(([id, row]) => [id, keepStableValues(row, now[id]!)]))
-      return kept.length === 0 ? [] : { ...sample, rows, suspects: [] }
+      const now = findIn(current, sample)
+      if (now === undefined) return []
+      const kept = Object.entries(sample.rows).filter(([id]) => id in now.rows)
+      const rows = Object.fromEntries(kept.map(([id, row]) => [id, keepStableValues(row, now.rows[id]!)]))
+      const objects = sample.objects?.filter((object) => now.objects!.includes(object))
+      return { ...sample, rows, objects, suspects: [] }
     })
   }
 
@@ -80,7 +101,10 @@ export class EarlierRows {
     // A probe may be waiting for a script that has returned early.
     const isProbe = awaited !== undefined && awaited.event === undefined
     this.#followsCommand = (exec ?? http ?? manual) !== undefined || (isProbe && this.#followsCommand)
-    if (fault !== undefined) this.#beforeCommands ??= []
+    if (fault !== undefined) {
+      this.#beforeCommands ??= []
+      this.#intact = []
+    }
     if (action?.kind === 'failover') this.#site = this.#succession.failoverClient ?? this.#site
     if (!this.#followsCommand) {
       void this.#findSuspects()
@@ -89,20 +113,24 @@ export class EarlierRows {
     this.#begunCommands++
     this.#runningCommands++
     this.#hasUnreadCommands = true
+    this.#isAppStopped = this.#succession.isAppStopped?.().catch(() => false)
     this.#beforeCommands ??= await this.#call('samples').catch(() => [])
     return { [Symbol.dispose]: () => void this.#runningCommands-- }
   }
 
   async findLost(area: Area, signal: AbortSignal): Promise<readonly DamagedTable[]> {
     this.#site = (await this.#succession.findStoreClient?.()) ?? area
-    if (this.#hasUnreadCommands) this.#markSuspects(await this.#call('samples'))
+    // The app has run since these commands.
+    if (this.#hasUnreadCommands) this.#markSuspects(await this.#call('samples'), false)
     let samples = this.#samples ?? []
     const poll = async (): Promise<readonly string[]> => {
       samples = await this.#call('lost', { samples })
       return samples.map(({ name }) => name)
     }
     await waitUntil(poll, reportedWithinMs, signal, () => {}, intervalMs)
-    return [...samples, ...this.#changedByCommands]
+    // The server does not count the rows of a TRUNCATE, with which an app may rebuild a table.
+    const lost = samples.map((sample) => (findIn(this.#intact, sample) ? { ...sample, mayHaveChanged: true } : sample))
+    return [...lost, ...this.#changedByCommands]
   }
 
   /** If the reading fails or a further command begins, a later reading covers these commands too. */
@@ -110,23 +138,31 @@ export class EarlierRows {
     if (!this.#hasUnreadCommands || this.#runningCommands > 0) return
     const begun = this.#begunCommands
     const current = await this.#call('samples').catch(() => undefined)
+    const isAppStopped = (await this.#isAppStopped) ?? false
     if (current === undefined || begun !== this.#begunCommands || !this.#hasUnreadCommands) return
-    this.#markSuspects(current)
+    this.#markSuspects(current, isAppStopped)
     this.#hasUnreadCommands = false
     this.#beforeCommands = undefined
   }
 
   /** A table without rows has no suspects, because a later command may restore it. */
-  #markSuspects(current: readonly TableSample[]): void {
+  #markSuspects(current: readonly TableSample[], isAppStopped: boolean): void {
     this.#samples = this.#samples?.map((sample) => {
-      const before = findIn(this.#beforeCommands, sample)?.rows ?? sample.rows
-      const after = findIn(current, sample)?.rows ?? before
+      const before = findRowsIn(this.#beforeCommands, sample) ?? sample.rows
+      const after = findRowsIn(current, sample) ?? before
       const changed = Object.entries(sample.rows)
         .filter(([id, row]) => isUnchanged(row, before[id]) && !isUnchanged(row, after[id]))
         .map(([id]) => id)
       return { ...sample, suspects: [...new Set([...sample.suspects!, ...changed])] }
     })
-    for (const table of this.#appendOnly) {
+    this.#intact = current.filter((now) =>
+      Object.keys(findIn(this.#samples, now)?.rows ?? {}).every((id) => id in now.rows),
+    )
+    for (const table of this.#written) {
+      if (table.changes === undefined || !(table.isAppendOnly || isAppStopped)) {
+        this.#busyTables.add(table.name)
+        continue
+      }
       const { changes = 0 } = findIn(current, table) ?? {}
       const before = findIn(this.#beforeCommands, table)?.changes
       // A promoted or restored server usually counts from zero, but a copy of a stopped one keeps its counts.

@@ -77,6 +77,8 @@ export interface Succession {
   readonly failoverClient?: Region
   /** Set if a failover runs the user's own commands, which may change or delete rows. */
   readonly mayLoseRows?: boolean
+  /** Whether nothing but stores runs where a failover is promoting them. */
+  isAppStopped?(): Promise<boolean>
   readonly copies?: FileCopies
 }
 

@@ -174,6 +174,7 @@ class StateObservation implements Observation {
         collectedMs: this.#collectedMs,
         isCutShort: this.#isCutShort,
         partialTables: this.#earlierRows?.partialTables,
+        busyTables: this.#earlierRows?.busyTables,
         error: this.#error,
       },
     }
@@ -266,7 +267,7 @@ class StateObservation implements Observation {
     return stores.flatMap(({ service, holder, successor }) =>
       lost
         .filter(({ store }) => store === holder)
-        .map(({ name: path, mayHaveChanged, changedRows }): InventoryItem => ({
+        .map(({ name: path, mayHaveChanged, changedRows, brokenObject }): InventoryItem => ({
           kind: 'table',
           service,
           holder,
@@ -274,6 +275,7 @@ class StateObservation implements Observation {
           path,
           mayHaveChanged,
           changedRows,
+          brokenObject,
         })),
     )
   }

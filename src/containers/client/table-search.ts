@@ -132,18 +132,18 @@ export class KeyTables {
 
   async sample(): Promise<readonly TableSample[]> {
     const samples: TableSample[] = []
-    await this.#forEachTable(async (place, { changes, digestQuery }, select) => {
+    await this.#forEachTable(async (place, { changes, digestQuery, listObjects }, select) => {
       if (this.#settings.ignored.includes(place.name)) return
       const texts = await select(digestQuery(rowsPerSample), place.name)
       const sample = { ...place, rows: byId(texts), isPartial: texts.length === rowsPerSample }
-      if (texts.length > 0) samples.push({ ...sample, changes: changes && changes.updated + changes.deleted })
+      samples.push({ ...sample, changes: changes && changes.updated + changes.deleted, objects: await listObjects?.() })
     })
     return samples
   }
 
   async findLost(samples: readonly TableSample[]): Promise<readonly TableSample[]> {
     const lost = new Map(samples.map((sample) => [sample, sample]))
-    await this.#forEachTable(async ({ store, table, name }, { changes, digestQuery }, select) => {
+    await this.#forEachTable(async ({ store, table, name }, { changes, digestQuery, listObjects }, select) => {
       const sample = samples.find((other) => other.store === store && other.table === table)
       if (sample === undefined) return
       const { rows, suspects = [] } = sample
@@ -159,8 +159,12 @@ export class KeyTables {
       // An update explains one row. If rows may also have been deleted, at least one must be left.
       const explicable = Math.min(changes?.updated ?? Infinity, stable.length - Number(mayBeDeleted))
       const isExplained = changed.length === 0 || changed.length <= explicable
-      if (isExplained && !suspects.some(differs)) lost.delete(sample)
-      else if (isExplained || mayBeDeleted || changed.every((id) => id in current))
+      if (isExplained && !suspects.some(differs)) {
+        const working = (await listObjects?.()) ?? []
+        const brokenObject = sample.objects?.find((object) => !working.includes(object))
+        if (brokenObject === undefined) lost.delete(sample)
+        else lost.set(sample, { ...sample, brokenObject })
+      } else if (isExplained || mayBeDeleted || changed.every((id) => id in current))
         lost.set(sample, { ...sample, mayHaveChanged: true })
     })
     return [...lost.values()]

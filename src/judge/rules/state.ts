@@ -1,6 +1,12 @@
 // The state of an app that stays behind when other containers, or a restored store, take over.
 import { rowsPerSample } from '#schema/load/key-tables.ts'
-import { type ComparedPage, type DroppedPage, locationOf, type StateItem } from '#schema/record/app-state.ts'
+import {
+  type AppStateEvidence,
+  type ComparedPage,
+  type DroppedPage,
+  locationOf,
+  type StateItem,
+} from '#schema/record/app-state.ts'
 import { expectsFinalOutage } from '#schema/runbook/runbook-steps.ts'
 import { formatCount, formatFirstFew, formatList, wasOrWere } from '#schema/values.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
@@ -151,6 +157,14 @@ export const sessions: Rule & { readonly id: 'sessions' } = {
 
 const itemsOf = (parts: readonly Part[]): readonly StateItem[] => parts.map(({ item }) => item)
 
+function describeUncomparedRows({ partialTables = [], busyTables = [] }: AppStateEvidence): readonly string[] {
+  const [partial, busy] = [partialTables, busyTables].map((names) => formatFirstFew(names, maxNamed))
+  return [
+    partial && `Only the first ${formatCount(rowsPerSample, 'row')} of ${partial} were compared`,
+    busy && `A command could have changed the newer rows of ${busy} unnoticed`,
+  ].flatMap((sentence) => sentence || [])
+}
+
 const partsSurvive: Rule = {
   id: 'parts-survive',
   kind: 'safety',
@@ -184,10 +198,7 @@ const partsSurvive: Rule = {
     const count = `${verified.length} of ${formatCount(parts.length, 'part')} ${wasOrWere(verified.length)} verified`
     const summary =
       accepted.length === 0 ? count : `${count}, and the topology accepts the loss of ${nameAll(itemsOf(accepted))}`
-    const { partialTables = [] } = drill.context.record.evidence.appState!
-    if (partialTables.length === 0) return pass(summary)
-    const rows = `${formatCount(rowsPerSample, 'row')} of ${formatFirstFew(partialTables, maxNamed)}`
-    return pass(`${summary}. Only the first ${rows} were compared`)
+    return pass([summary, ...describeUncomparedRows(drill.context.record.evidence.appState!)].join('. '))
   },
 }
 

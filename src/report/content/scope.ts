@@ -214,6 +214,8 @@ function describeScope(...drills: readonly Journal[]): string | null {
     sentences.push(`The failback was not tested, because ${failbackSkipped}.`)
   const lacksUpdates = hasWrites && journals.every((journal) => journal.stack.writeHosts && !journal.updateCount)
   if (lacksUpdates) sentences.push('Updates were not tested, so a stale cache would go unnoticed.')
+  if (journals.some(({ stack }) => stack.effect !== undefined))
+    sentences.push('Jobs without the effect, such as scheduled ones, were not counted.')
   return sentences.join(' ')
 }
 

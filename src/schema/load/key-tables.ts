@@ -70,16 +70,20 @@ const tableSample = z.object({
   isPartial: z.boolean(),
   /** The number of rows that this server has updated or deleted in the table. Absent if it does not count them. */
   changes: z.int().optional(),
+  /** Its working indexes, constraints, triggers and sequences. */
+  objects: z.array(z.string()).readonly().optional(),
   /** The rows that changed while a user's command ran. If one still differs, the table is unverified. */
   suspects: z.array(rowId).readonly().optional(),
   /** Set in a reply if statements may have removed the missing rows. The server cannot tell who has sent them. */
   mayHaveChanged: z.literal(true).optional(),
+  /** Set in a reply if the rows are intact, but one of the `objects` no longer works. */
+  brokenObject: z.string().optional(),
 })
 export type TableSample = z.infer<typeof tableSample>
 
 /**
  * POST /tables/samples returns the first rows of each table. POST /tables/lost takes such samples, and returns those of
- * which a row is missing, although the app has not changed their table.
+ * which a row or an object is missing, although the app has not changed their table.
  */
 export const tableSamples = z.object({ samples: z.array(tableSample).readonly() })
 

@@ -112,8 +112,10 @@ const stateItem = z.object({
   examples: z.object({ missing: z.string(), different: z.string() }).partial().optional(),
   /** Set for a table whose missing rows were perhaps updated or deleted, by the app or by a command. */
   mayHaveChanged: z.boolean().optional(),
-  /** For a table to which the app only added rows, the number that were updated or deleted while a command ran. */
+  /** The number of a table's rows that the user's commands updated or deleted. */
   changedRows: z.int().optional(),
+  /** An index, constraint, trigger or sequence of a table that no longer works, such as `index users_pkey`. */
+  brokenObject: z.string().optional(),
   /** The kind of a store, such as `redis`. */
   product: z.string().optional(),
   /** Set for the store in which the drill looks up its writes. */
@@ -155,6 +157,9 @@ export const appStateEvidence = z.object({
   isCutShort: z.boolean().optional(),
   /** The tables that were too large for all their rows to be compared. */
   partialTables: z.array(z.string()).readonly().optional(),
+  /** The tables in which a command's changes to the newer rows could not be told from those of the app. */
+  busyTables: z.array(z.string()).readonly().optional(),
   /** Set if firedrill could not collect or compare the pages. */
   error: z.string().optional(),
 })
+export type AppStateEvidence = z.infer<typeof appStateEvidence>

@@ -66,6 +66,12 @@ function successionOf(world: ComposeWorld, secondRegion: SecondRegion, { runbook
     findStoreClient: () => readPrimaryRegion(world),
     failoverClient: regionB,
     mayLoseRows: hasOwnCommands(world.topology, runbook),
+    async isAppStopped() {
+      const containers = await world.containers()
+      return world.topology.instances
+        .filter(({ site, product }) => site === regionB && product === undefined)
+        .every((instance) => findContainer(containers, instance)?.state !== 'running')
+    },
     copies: {
       withinMs: maxDataAgeMs(secondRegion),
       pathsOf: (name) => copies.filter(({ service }) => service === name).map(({ path }) => path),

@@ -91,14 +91,17 @@ function assessStore({ holder, successor, transfer }: StateItem, record: DrillRe
 }
 
 function assessTable(item: StateItem, { lostMarkers }: History): Assessment {
-  const { holder, successor, transfer, mayHaveChanged, changedRows } = item
+  const { holder, successor, transfer, mayHaveChanged, changedRows, brokenObject } = item
   if (transfer?.method === 'none') return lost('a replica has no rows of an unlogged table')
   const source = successor === holder ? 'the restore' : 'the recovery plan'
-  if (changedRows !== undefined)
-    return unverified(`${formatCount(changedRows, 'row')} changed during ${source}, but the app only added rows`)
+  if (changedRows !== undefined) return unverified(`${source} updated or deleted ${formatCount(changedRows, 'row')}`)
+  if (brokenObject !== undefined) {
+    const defect = brokenObject.startsWith('sequence ') ? 'would repeat its IDs' : 'is disabled'
+    return unverified(`its ${brokenObject} is missing or ${defect} after ${source}`)
+  }
   const assessment = mayHaveChanged
     ? unverified(`rows from before the load differ or are gone, and ${source} may be the cause`)
-    : lost(`rows from before the load are missing after ${source}`)
+    : lost(`it is missing, or lacks rows from before the load, after ${source}`)
   // A database that has lost the drill's own earlier writes is reported as a whole.
   return lostMarkers.length === 0 ? assessment : { ...assessment, state: 'incidental' }
 }
