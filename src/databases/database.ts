@@ -177,7 +177,7 @@ export type FindRows = (search: RowSearch) => Promise<readonly FoundRows[]>
 export interface ListedTable {
   readonly table: string
   /** The rows that were changed since the table was created, or the server started. Undefined if that is unknown. */
-  readonly changes: Readonly<{ updated: number; deleted: number }> | undefined
+  readonly changes: Readonly<{ inserted?: number; updated: number; deleted: number }> | undefined
   /**
    * Returns a query for the first rows, or for those with the given IDs. Each result is a row's ID (16 hex digits), and
    * a digest of each of its values, all separated by spaces.

@@ -20,7 +20,8 @@ const steps = {
 /** A step, and the table's only row after it. Nothing answers for a table that is `down`. */
 type Turn = readonly [step: keyof typeof steps, row: 'old' | 'new' | 'none' | 'down']
 
-async function isSuspectAfter(turns: readonly Turn[]): Promise<boolean> {
+/** @param counts what the server has written while the app was stopped */
+async function isSuspectAfter(turns: readonly Turn[], counts?: Partial<TableSample>): Promise<boolean> {
   let row: Turn[1] = 'old'
   // The app keeps changing the row's other value.
   let logins = 0
@@ -30,10 +31,13 @@ async function isSuspectAfter(turns: readonly Turn[]): Promise<boolean> {
     suspects = body.samples?.[0]?.suspects ?? []
     const hasRow = body.samples === undefined && row !== 'none'
     return {
-      samples: hasRow ? [{ store: 'db', table: 'users', name: 'users', rows: { admin: `${row} ${++logins}` } }] : [],
+      samples: hasRow
+        ? [{ store: 'db', table: 'users', name: 'users', ...counts, rows: { admin: `${row} ${++logins}` } }]
+        : [],
     }
   }
-  const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, automaticSuccession)
+  const succession = { ...automaticSuccession, isAppStopped: async () => counts !== undefined }
+  const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, succession)
   await rows.sample(na)
   await rows.sample(na)
   for (const [step, after] of [['fault', 'old'] as const, ...turns]) {
@@ -61,6 +65,16 @@ const cases: readonly (readonly [title: string, turns: string, isSuspect: boolea
 for (const [title, turns, isSuspect] of cases)
   test(`a row is ${isSuspect ? 'a' : 'no'} suspect if ${title}`, async () =>
     assert.equal(await isSuspectAfter(turns.split(' ').map((turn) => turn.split(':') as unknown as Turn)), isSuspect))
+
+test('a row is no suspect if the promoted server has written nothing to its table', async () => {
+  const turns = [
+    ['script', 'new'],
+    ['start', 'new'],
+  ] as const
+  assert.equal(await isSuspectAfter(turns, { inserted: 0, changes: 0 }), false)
+  assert.equal(await isSuspectAfter(turns, { inserted: 1, changes: 0 }), true)
+  assert.equal(await isSuspectAfter(turns, { inserted: 0, changes: 1 }), true)
+})
 
 /** @param counts the server's count of changes before the load and the fault, after a script, and after the recovery */
 async function countChangedRows(counts: readonly number[], gainsRows: boolean, isStopped = false) {

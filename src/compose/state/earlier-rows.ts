@@ -148,6 +148,9 @@ export class EarlierRows {
   /** A table without rows has no suspects, because a later command may restore it. */
   #markSuspects(current: readonly TableSample[], isAppStopped: boolean): void {
     this.#samples = this.#samples?.map((sample) => {
+      // If this server has written nothing to the table, the app made any change just before the fault.
+      const now = findIn(current, sample)
+      if (isAppStopped && now?.inserted === 0 && now.changes === 0) return sample
       const before = findRowsIn(this.#beforeCommands, sample) ?? sample.rows
       const after = findRowsIn(current, sample) ?? before
       const changed = Object.entries(sample.rows)

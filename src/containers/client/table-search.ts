@@ -136,7 +136,12 @@ export class KeyTables {
       if (this.#settings.ignored.includes(place.name)) return
       const texts = await select(digestQuery(rowsPerSample), place.name)
       const sample = { ...place, rows: byId(texts), isPartial: texts.length === rowsPerSample }
-      samples.push({ ...sample, changes: changes && changes.updated + changes.deleted, objects: await listObjects?.() })
+      samples.push({
+        ...sample,
+        changes: changes && changes.updated + changes.deleted,
+        inserted: changes?.inserted,
+        objects: await listObjects?.(),
+      })
     })
     return samples
   }

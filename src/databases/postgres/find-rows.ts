@@ -71,7 +71,8 @@ type TableRow = [
 
 const tablesQuery = `${withoutJit}
   SELECT json_build_array(class.oid::regclass::text, (
-    SELECT json_build_object('updated', coalesce(sum(n_tup_upd), 0), 'deleted', coalesce(sum(n_tup_del), 0))
+    SELECT json_build_object('inserted', coalesce(sum(n_tup_ins), 0),
+      'updated', coalesce(sum(n_tup_upd), 0), 'deleted', coalesce(sum(n_tup_del), 0))
     FROM pg_stat_all_tables
     WHERE relid = class.oid OR relid IN (SELECT inhrelid FROM pg_inherits WHERE inhparent = class.oid)),
     ARRAY(SELECT quote_ident(attname) FROM pg_attribute

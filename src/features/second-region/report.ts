@@ -46,7 +46,10 @@ export function describeShares({ regions, incidents }: Journal, incidentId: stri
   const restMs = outageMs - sum(shares.map(({ ms }) => ms))
   if (shares.length === 0 || restMs <= 0) return undefined
   const parts = shares.map(({ name, ms }) => `${name} (${formatMs(ms)})`)
-  const [longest] = stepsOfKind(move, 'measured').toSorted((left, right) => durationOf([right]) - durationOf([left]))
+  // A plan may go on after the service is back.
+  const [longest] = stepsOfKind(move, 'measured')
+    .map((step) => ({ ...step, toMs: Math.min(step.toMs, outageMs) }))
+    .toSorted((left, right) => durationOf([right]) - durationOf([left]))
   const detail = longest ? `, including ${formatMs(durationOf([longest]))} for "${longest.title}"` : ''
   return `The recovery itself took ${formatMs(restMs)}${detail}. The rest is ${formatList(parts)}.`
 }

@@ -70,6 +70,8 @@ const tableSample = z.object({
   isPartial: z.boolean(),
   /** The number of rows that this server has updated or deleted in the table. Absent if it does not count them. */
   changes: z.int().optional(),
+  /** The number of rows that it has inserted. */
+  inserted: z.int().optional(),
   /** Its working indexes, constraints, triggers and sequences. */
   objects: z.array(z.string()).readonly().optional(),
   /** The rows that changed while a user's command ran. If one still differs, the table is unverified. */
