@@ -310,17 +310,21 @@ test('a finding names the services whose traffic bypasses the WAN', async (conte
 })
 
 const throughApp = '{ write: { put: "http://app/{key}" }, read: { get: "http://app/{key}" } }'
+const withEffect = throughApp.replace('read:', 'effect: { within: 5s, read: { get: "http://app/done/{key}" } }, read:')
 for (const [workload, bypassed] of [
-  ['postgres://u@db1,db2,db3/app', ['haproxy', 'app', 'nginx']],
-  ['postgres://u@haproxy/app', ['app']],
-  ['{ service: app, command: [run, "{local:db1,db2}"] }', ['haproxy', 'app', 'nginx']],
-  [throughApp, ['nginx']],
+  ['postgres://u@db1,db2,db3/app', ['haproxy', 'app', 'nginx', 'worker']],
+  ['postgres://u@haproxy/app', ['app', 'worker']],
+  ['{ service: app, command: [run, "{local:db1,db2}"] }', ['haproxy', 'app', 'nginx', 'worker']],
+  [throughApp, ['nginx', 'worker']],
+  [withEffect, ['nginx']],
   [throughApp.replaceAll('app', 'nginx'), []],
 ] as const)
   test(`${workload} bypasses [${bypassed.join()}]`, async (context) => {
-    const placed = threeRegions.replace('[db3]', '[db3, etcd, haproxy, app, nginx]')
+    const placed = threeRegions.replace('[db3]', '[db3, etcd, haproxy, app, nginx, worker]')
     const folder = writeProject(context, {
-      ...compose('  etcd: {}\n  haproxy: {}\n  app: {}\n  nginx: { depends_on: [app] }'),
+      ...compose(
+        '  etcd: {}\n  haproxy: {}\n  app: {}\n  nginx: { depends_on: [app] }\n  worker: { depends_on: [app] }',
+      ),
       'topology.yaml': placed.replace(url, `${workload}\nprimary: none\nmembers: [db1, db2, db3]`),
     })
     assert.deepEqual((await loadDefinition(join(folder, 'topology.yaml'))).topology.bypassed, bypassed)

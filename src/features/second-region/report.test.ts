@@ -112,6 +112,14 @@ void test('an RTO is divided into the assumed, our own and the measured time', (
     `The recovery itself took 5.00 s, including 3.00 s for "start". The rest is the assumed time to decide (5.00 s) and firedrill's own overhead (1.00 s).`,
   ))
 
+void test('a step after the end of the outage is no part of the recovery', () => {
+  const journal = journalOf('pilot-light')
+  const [move] = journal.regions!.moves
+  const check = { ...move!.steps.at(-1)!, title: 'check', fromMs: 11_000, toMs: 30_000 }
+  const regions = { ...journal.regions!, moves: [{ ...move!, steps: [...move!.steps, check] }] }
+  assert.equal(describeShares({ ...journal, regions }, 'outage'), describeShares(journal, 'outage'))
+})
+
 void test("a failback's interruption excludes the longer pause for a snapshot, which is stated apart", () =>
   assert.match(
     factOf(journalOf('pilot-light'), 'Failback')!,
