@@ -270,6 +270,11 @@ void describe('a wait for an alert', { concurrency: true }, () => {
     }
     const tunnels = world.gateway.tunnels as MockAgent
     tunnels.get(`http://${monitor}:9090`).intercept({ path: /query/ }).reply(200, reply).persist()
+    tunnels
+      .get(`http://${monitor}:9090`)
+      .intercept({ path: /runtimeinfo/ })
+      .reply(404, '')
+      .persist()
     const alert = { 'wait-for': { prometheus: { url: `http://${monitor}:9090`, query, above: 0 }, within } }
     const { journal } = await drillIn(world, load({ method: [cut, alert, promote, { heal: 'cut' }] }))
     return { ...resultOf(journal, 'alert-fires'), faults: journal.faults }

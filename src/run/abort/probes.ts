@@ -13,6 +13,7 @@ const vector = z.array(z.object({ value: point })).transform((series) => series.
 /** A scalar or an instant vector (https://prometheus.io/docs/prometheus/latest/querying/api/). */
 const queryReply = z.object({ data: z.object({ result: z.union([point, vector]) }) })
 const errorReply = z.object({ error: z.string() })
+const runtimeReply = z.object({ data: z.object({ startTime: z.coerce.date() }) })
 
 /** Returns null if the probe passes. @throws Error if it cannot be evaluated */
 export async function evaluateProbe(
@@ -62,15 +63,31 @@ function findOutside(values: readonly number[], { above = Infinity, below = -Inf
   return values.find((value) => value > above || value < below)
 }
 
+async function sendGet(scope: TargetScope, url: URL) {
+  const { send } = await prepareRequest(scope, { url: url.href, method: 'GET', headers: {} }, timeoutMs)
+  return send()
+}
+
+/**
+ * A server that stops does not mark its active alerts as stale, so a query finds them for five more minutes
+ * ("Staleness" in the manual). Each reset of a world restarts the server.
+ */
+async function omitEarlierAlerts(scope: TargetScope, queryUrl: URL, query: string): Promise<string> {
+  if (!/^ALERTS(\{[^}]*\})?$/.test(query.trim())) return query
+  const { body } = await sendGet(scope, new URL(`status/runtimeinfo${queryUrl.search}`, queryUrl))
+  // Other servers with the query API may lack this endpoint.
+  const startTime = runtimeReply.safeParse(parseJson(body)).data?.data.startTime
+  return startTime === undefined ? query : `${query} and timestamp(${query}) > ${startTime.getTime() / 1000}`
+}
+
 async function readValues(scope: TargetScope, probe: PrometheusProbe): Promise<readonly number[]> {
   const { query, metric } = probe
   const url = new URL(probe.url)
   if (query !== undefined) {
     url.pathname = url.pathname.replace(/(\/api\/v1\/query)?\/?$/, '/api/v1/query')
-    url.searchParams.set('query', query)
+    url.searchParams.set('query', await omitEarlierAlerts(scope, url, query))
   }
-  const { send } = await prepareRequest(scope, { url: url.href, method: 'GET', headers: {} }, timeoutMs)
-  const { status, body } = await send()
+  const { status, body } = await sendGet(scope, url)
   if (status !== 200) {
     const reason = errorReply.safeParse(parseJson(body)).data?.error ?? `the status was ${status}`
     throw new Error(`${reason}; check the URL and the query`)
