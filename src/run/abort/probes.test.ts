@@ -29,6 +29,15 @@ void test('a reply that can never meet the threshold is an error', async () => {
   await assert.rejects(checkWithReply(200, { data: { result: [{ values: [[1, '1']] }] } }), /instant vector/)
 })
 
+void test('an alert is not read while its server is still starting', async () => {
+  const { world } = simulate(topology, ['db1'])
+  const server = (world.gateway.tunnels as MockAgent).get(url)
+  server.intercept({ path: /runtimeinfo/ }).reply(503, 'Service Unavailable')
+  server.intercept({ path: /query/ }).reply(200, { data: { result: [{ value: [1, '1'] }] } })
+  const probe = { prometheus: { url, query: 'ALERTS', above: 0 } }
+  await assert.rejects(checkAwaitedProbe({ world, choose: (names) => names }, probe), /not ready/)
+})
+
 void test("an alert from before the server's restart is not active", async () => {
   const { world } = simulate(topology, ['db1'])
   const server = (world.gateway.tunnels as MockAgent).get(url)

@@ -74,7 +74,8 @@ async function sendGet(scope: TargetScope, url: URL) {
  */
 async function omitEarlierAlerts(scope: TargetScope, queryUrl: URL, query: string): Promise<string> {
   if (!/^ALERTS(\{[^}]*\})?$/.test(query.trim())) return query
-  const { body } = await sendGet(scope, new URL(`status/runtimeinfo${queryUrl.search}`, queryUrl))
+  const { status, body } = await sendGet(scope, new URL(`status/runtimeinfo${queryUrl.search}`, queryUrl))
+  if (status === 503) throw new Error('the server is not ready')
   // Other servers with the query API may lack this endpoint.
   const startTime = runtimeReply.safeParse(parseJson(body)).data?.data.startTime
   return startTime === undefined ? query : `${query} and timestamp(${query}) > ${startTime.getTime() / 1000}`
