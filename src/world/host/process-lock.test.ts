@@ -87,6 +87,17 @@ test('does not follow a symlink, and ignores an invalid PID', async (context) =>
   assert.deepEqual(await inspectFileLock(file), { state: 'free', holder: null })
 })
 
+test('a process that has exited is not alive, even before its parent has reaped it', () => {
+  const { pid } = spawn('sleep', ['60'])
+  assert.ok(pid)
+  assert.equal(isAlive(pid), true)
+  process.kill(pid, 'SIGKILL')
+  // Node reaps a child only in the event loop, which this synchronous wait blocks.
+  const untilZombie = `until grep -q zombie /proc/${pid}/status; do sleep 0.01; done`
+  assert.equal(spawnSync('sh', ['-c', untilZombie], { timeout: 30_000 }).status, 0)
+  assert.equal(isAlive(pid), false)
+})
+
 test('fails immediately on a full disk and leaves no lock behind', async (context) => {
   const file = lockFile(context)
   const script = `import { tryLock } from '${new URL('process-lock.ts', import.meta.url).href}'

@@ -99,9 +99,19 @@ function isAt(path: string, file: number): boolean {
   return statSync(path, { throwIfNoEntry: false })?.ino === fstatSync(file).ino
 }
 
-/** False for a PID of zero or less, which `kill` would interpret as a process group or as all processes. */
+/** Fields 3 and 22 of `stat`; the start time is in ticks since boot. The command name before them may contain spaces. */
+export function processStat(pid: number): { readonly isZombie: boolean; readonly started: string | null } {
+  const text = tryReadFile(`/proc/${pid}/stat`) ?? ''
+  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
+  return { isZombie: fields[0] === 'Z', started: fields[19] ?? null }
+}
+
+/**
+ * False for a PID of zero or less, which `kill` would interpret as a process group or as all processes. Also false for
+ * a zombie, which `kill` still finds: the init process of a container may reap an orphan late, or never.
+ */
 export function isAlive(pid: number): boolean {
-  if (!Number.isInteger(pid) || pid <= 0) return false
+  if (!Number.isInteger(pid) || pid <= 0 || processStat(pid).isZombie) return false
   try {
     process.kill(pid, 0)
     return true

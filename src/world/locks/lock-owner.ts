@@ -5,7 +5,7 @@ import { hostname } from 'node:os'
 import type { LockOwner } from '#schema/world/locks.ts'
 import { tryReadFile } from '#util/files.ts'
 import { checkout, userName } from '../host/checkout.ts'
-import { isAlive } from '../host/process-lock.ts'
+import { isAlive, processStat } from '../host/process-lock.ts'
 
 /** @param doing description shown to other commands, e.g. `run region-loss` */
 export function createLockOwner(doing: string): LockOwner {
@@ -25,8 +25,8 @@ export function createLockOwner(doing: string): LockOwner {
 /** Returns `unknown` for a process on another machine. */
 export function ownerProcessState({ machine, pid, started }: LockOwner): 'lives' | 'gone' | 'unknown' {
   if (machine !== thisMachine()) return 'unknown'
-  const { isZombie, started: actualStart } = processStat(pid)
-  if (isZombie || !isAlive(pid)) return 'gone'
+  if (!isAlive(pid)) return 'gone'
+  const actualStart = processStat(pid).started
   // A different start time means that the PID was reused. If it is unreadable, assume that the owner is alive.
   return started !== null && actualStart !== null && actualStart !== started ? 'gone' : 'lives'
 }
@@ -53,11 +53,4 @@ function pidNamespace(): string {
   } catch {
     return ''
   }
-}
-
-/** Fields 3 and 22 of `stat`; the start time is in ticks since boot. The command name before them may contain spaces. */
-function processStat(pid: number): { readonly isZombie: boolean; readonly started: string | null } {
-  const text = tryReadFile(`/proc/${pid}/stat`) ?? ''
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
-  return { isZombie: fields[0] === 'Z', started: fields[19] ?? null }
 }
