@@ -312,6 +312,16 @@ export const entries: readonly Entry[] = [
       why: 'The lost worker keeps its lock. The other one makes the same calls as before, but does no job.',
     },
   },
+  {
+    name: 'regional-worker-heartbeat',
+    command: ['run', `${regionalCopies}/lose-east.yaml`, '--topology', `${regionalCopies}/heartbeat.yaml`],
+    truth: {
+      verdict: 'unknown',
+      caughtBy: /^parts-survive nothing shows that worker would survive/,
+      cause: /add an "effect"/,
+      why: 'The surviving worker becomes the leader and logs that, but listens to another queue.',
+    },
+  },
   variantOf('regional-worker-aliased', 'regional-copies/lose-east.yaml', 'WEST_ALIAS=worker', {
     verdict: 'pass',
     why: 'The workers share a network alias, the lock expires, and the effects show that the surviving worker does the jobs.',

@@ -99,35 +99,40 @@ function findNewLine({ record, original, standby, disturbedMs, served }: Takeove
 }
 
 /**
- * Whether the standby began one of the original's recurring lines or calls with the move. A worker that gets no jobs
- * still polls, so neither its earlier activity counts, nor a call to a store or to an app that may hand out jobs.
+ * Whether the standby began one of the original's recurring calls with the move. A worker that gets no jobs still
+ * polls, so neither its earlier calls count, nor those to a store or to an app that may hand out jobs.
  */
-function hasTakenOver(takeover: Takeover): boolean {
-  const { map, original, standby, disturbedMs } = takeover
-  const inStandby = searchIn([standby])
+function hasTakenOverCall(takeover: Takeover): boolean {
+  const { map, original, standby } = takeover
   const earlierPorts = recurringCallsOf(standby, takeover).map(({ port }) => port)
   const mayHaveJobs = (name: string): boolean => map.isStore(name) || map.reachable.includes(name)
-  return (
-    recurringLinesOf(takeover).some((kind) => inStandby(kind).every(([atMs]) => atMs >= disturbedMs)) ||
-    recurringCallsOf(original, takeover).some(
-      ({ port, callee }) => !mayHaveJobs(callee) && !earlierPorts.includes(port),
-    )
+  return recurringCallsOf(original, takeover).some(
+    ({ port, callee }) => !mayHaveJobs(callee) && !earlierPorts.includes(port),
   )
 }
 
-/** The workload's `effect` shows that jobs are done, but not which of several workers does them. */
+function hasTakenOverLine(takeover: Takeover): boolean {
+  const inStandby = searchIn([takeover.standby])
+  return recurringLinesOf(takeover).some((kind) => inStandby(kind).every(([atMs]) => atMs >= takeover.disturbedMs))
+}
+
+/**
+ * The workload's `effect` shows that jobs are done, but not which of several workers does them. A log line shows that a
+ * worker has taken over, but not that jobs are done, because it may be a heartbeat.
+ */
 function findLackOfProof(takeover: Takeover): string | undefined {
   const { record, map, original, standby } = takeover
   const active = map.unreachable
     .filter((service) => recurringCallsOf(service, takeover).length > 0)
     .map(({ name }) => name)
-  if (!active.includes(original.name) || map.reachable.includes(standby.name) || hasTakenOver(takeover))
+  if (!active.includes(original.name) || map.reachable.includes(standby.name) || hasTakenOverCall(takeover))
     return undefined
   const problem = `${standby.name} runs, but may only be polling`
   if (record.stack.effect === undefined) return `${problem}; to see its jobs done, add an "effect" to the workload`
   const own = [original, standby].flatMap(({ name }) => map.peersOf(name))
   const others = active.filter((name) => !own.includes(name))
-  return others.length === 0 ? undefined : `${problem}, while ${formatList(others, 'disjunction')} produces the effect`
+  if (others.length === 0 || hasTakenOverLine(takeover)) return undefined
+  return `${problem}, while ${formatList(others, 'disjunction')} produces the effect`
 }
 
 /** A service in one of the user's own regions replaces the lost one for as long as the fault lasts. */
