@@ -77,7 +77,7 @@ export interface Succession {
   readonly failoverClient?: Region
   /** Set if a failover runs the user's own commands, which may change or delete rows. */
   readonly mayLoseRows?: boolean
-  /** Whether nothing but stores runs where a failover is promoting them. */
+  /** Whether the stores are the only services of the user that run where a failover is promoting them. */
   isAppStopped?(): Promise<boolean>
   readonly copies?: FileCopies
 }

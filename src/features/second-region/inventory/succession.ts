@@ -69,7 +69,7 @@ function successionOf(world: ComposeWorld, secondRegion: SecondRegion, { runbook
     async isAppStopped() {
       const containers = await world.containers()
       return world.topology.instances
-        .filter(({ site, product }) => site === regionB && product === undefined)
+        .filter(({ site, product, isGenerated }) => site === regionB && product === undefined && !isGenerated)
         .every((instance) => findContainer(containers, instance)?.state !== 'running')
     },
     copies: {
