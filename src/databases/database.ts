@@ -183,6 +183,10 @@ export interface ListedTable {
    * a digest of each of its values, all separated by spaces.
    */
   readonly digestQuery: (rows: number | readonly string[]) => string
+  /** Like `digestQuery`, for the rows with the highest keys. Needed only if `changes` can be unknown. */
+  readonly newestQuery?: (rows: number) => string
+  /** The time at which the table was created. Needed only with `newestQuery`. */
+  readonly createdAt?: string | undefined
   /**
    * Names the objects that work for the table, such as `index users_pkey`. A sequence works only if its next value is
    * above those in its column.

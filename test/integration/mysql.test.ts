@@ -9,6 +9,8 @@ import type { DatabaseConnection } from '#drivers/database.ts'
 import { loadMember, loadUrl } from '#containers/client/create-driver.ts'
 import { KeyTables } from '#containers/client/table-search.ts'
 import { openSession } from '#containers/client/failover-routes.ts'
+import { NewestRows } from '#compose/state/newest-rows.ts'
+import { rowsPerSample } from '#schema/load/key-tables.ts'
 import { connectMysql } from '#databases/mysql/driver.ts'
 import { explainTlsError } from '#drivers/tls.ts'
 
@@ -142,6 +144,39 @@ test('a table that a restore omits or leaves empty is lost, and one with only ne
     omitted: false,
     refilled: true,
   })
+})
+
+test('a table counts as written as soon as it is, although MySQL caches that', async (context) => {
+  await sql('CREATE TABLE notes (id int)')
+  context.after(() => sql('DROP TABLE notes'))
+  const tables = new KeyTables({ urls: { db: server.url() }, ignored: [] }, loadMember)
+  assert.equal((await tables.sample())[0]!.changes, 0)
+  await sql('INSERT INTO notes VALUES (1)')
+  assert.equal((await tables.sample())[0]!.changes, undefined)
+})
+
+test('the changes of a command are counted in the newest rows of a large table, but not its inserts', async (context) => {
+  const last = rowsPerSample + 100
+  const values = Array.from({ length: last }, (_, index) => `(${index + 1}, 'new')`)
+  await sql(`CREATE TABLE jobs (id int PRIMARY KEY, state text); INSERT INTO jobs VALUES ${values.join()}`)
+  context.after(() => sql('DROP TABLE jobs'))
+  const tables = new KeyTables({ urls: { db: server.url() }, ignored: [] }, loadMember)
+  const rows = new NewestRows((newestOf) => tables.sample({ newestOf }))
+  rows.follow(await tables.sample())
+  for (const command of [
+    `INSERT INTO jobs VALUES (${last + 1}, 'new')`,
+    `UPDATE jobs SET state = 'cancelled' WHERE id > ${last - 2}`,
+    `DELETE FROM jobs WHERE id = ${last}`,
+  ]) {
+    await rows.compare({ startsCommand: true })
+    await sql(command)
+  }
+  await rows.compare({ startsCommand: false })
+  assert.deepEqual(
+    rows.changedTables.map(({ changedRows }) => changedRows),
+    [3, 1],
+  )
+  assert.deepEqual(rows.uncomparedTables, [])
 })
 
 // This test is last, because it ends all sessions.

@@ -3,13 +3,14 @@ import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import type { TableSample } from '#schema/load/key-tables.ts'
 import type { SingleStep } from '#schema/runbook/runbook.ts'
-import { na } from '#test/fixtures/layouts.ts'
+import { b, na } from '#test/fixtures/layouts.ts'
 import type { ComposeWorld } from '../health.ts'
 import { EarlierRows } from './earlier-rows.ts'
 import { automaticSuccession } from './inventory.ts'
 
 const steps = {
   fault: { fault: {} },
+  failover: { action: { kind: 'failover' } },
   script: { exec: {} },
   person: { manual: 'Promote it' },
   probe: { 'wait-for': { http: {} } },
@@ -36,7 +37,7 @@ async function isSuspectAfter(turns: readonly Turn[], counts?: Partial<TableSamp
         : [],
     }
   }
-  const succession = { ...automaticSuccession, isAppStopped: async () => counts !== undefined }
+  const succession = { ...automaticSuccession, failoverClient: b, isAppStopped: async () => counts !== undefined }
   const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, succession)
   await rows.sample(na)
   await rows.sample(na)
@@ -74,6 +75,52 @@ test('a row is no suspect if the promoted server has written nothing to its tabl
   assert.equal(await isSuspectAfter(turns, { inserted: 0, changes: 0 }), false)
   assert.equal(await isSuspectAfter(turns, { inserted: 1, changes: 0 }), true)
   assert.equal(await isSuspectAfter(turns, { inserted: 0, changes: 1 }), true)
+})
+
+test('a row is no suspect if the app changed it just before the fault, and the replica has that change', async () => {
+  const plan: readonly Turn[] = [
+    ['script', 'new'],
+    ['start', 'new'],
+  ]
+  assert.equal(await isSuspectAfter([['recovery', 'new'], ['failover', 'new'], ...plan]), false)
+  assert.equal(await isSuspectAfter([['recovery', 'old'], ['failover', 'old'], ...plan]), true)
+})
+
+/**
+ * Drills a server that counts no changes. The step `culprit` changes a row that the load wrote.
+ * @returns the tables with such a change, and those that were not compared
+ */
+async function changeNewestRow(names: readonly (keyof typeof steps)[], culprit: string, change: Partial<TableSample>) {
+  const table = { store: 'db', table: 'jobs', name: 'jobs', rows: {}, isPartial: false, createdAt: 'earlier' }
+  let current: TableSample = table
+  let isAppStopped = true
+  const control = async (_client: string, { path }: { path: string }) => ({
+    samples: path.endsWith('lost') ? [] : [current],
+  })
+  const succession = { ...automaticSuccession, isAppStopped: async () => isAppStopped }
+  const rows = new EarlierRows({ gateway: { control } } as unknown as ComposeWorld, succession)
+  await rows.sample(na)
+  current = { ...table, rows: { later: 'pending' } }
+  await rows.sample(na)
+  for (const name of ['fault', ...names] as const) {
+    using _watch = await rows.watch(steps[name] as SingleStep)
+    if (name === culprit) current = { ...current, rows: { later: 'cancelled' }, ...change }
+    if (name === 'start') isAppStopped = false
+  }
+  const changed = await rows.findLost(na, new AbortController().signal)
+  return [changed.map(({ name }) => name), rows.busyTables]
+}
+
+test('without a count of changes, the newest rows are compared around each command while the app is stopped', async () => {
+  assert.deepEqual(await changeNewestRow(['script', 'person', 'start'], 'script', {}), [['jobs'], []])
+  assert.deepEqual(await changeNewestRow(['script', 'person', 'start'], 'person', { rows: {} }), [['jobs'], []])
+  assert.deepEqual(await changeNewestRow(['script', 'start', 'recovery'], 'start', {}), [[], []])
+})
+
+test('the newest rows are not compared if a command recreates their table, or if the app runs', async () => {
+  assert.deepEqual(await changeNewestRow(['script', 'start'], 'script', { createdAt: 'now' }), [[], ['jobs']])
+  assert.deepEqual(await changeNewestRow(['start', 'script', 'recovery'], 'script', {}), [[], ['jobs']])
+  assert.deepEqual(await changeNewestRow(['start', 'script'], 'script', {}), [[], ['jobs']])
 })
 
 /** @param counts the server's count of changes before the load and the fault, after a script, and after the recovery */

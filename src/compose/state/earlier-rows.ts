@@ -1,11 +1,12 @@
 // Finds the tables that lack rows after a restore or a team's recovery plan, even if they hold none of the drill's keys.
-import { isUnchanged, keepStableValues, type TableSample, tableSamples } from '#schema/load/key-tables.ts'
+import { findIn, isUnchanged, keepStableValues, type TableSample, tableSamples } from '#schema/load/key-tables.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
 import type { SingleStep } from '#schema/runbook/runbook.ts'
 import type { Area, Region } from '#schema/topology/sites.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { ComposeWorld } from '../health.ts'
 import type { Succession } from './inventory.ts'
+import { NewestRows } from './newest-rows.ts'
 
 const timeoutMs = 180_000
 /** An idle session of Postgres reports its changes to the statistics within 10 s (`PGSTAT_IDLE_INTERVAL`). */
@@ -14,10 +15,6 @@ const intervalMs = 1000
 
 export type DamagedTable = Pick<TableSample, 'store' | 'name'> &
   Pick<StateItem, 'mayHaveChanged' | 'changedRows' | 'brokenObject'>
-
-function findIn(samples: readonly TableSample[] | undefined, { store, table }: TableSample): TableSample | undefined {
-  return samples?.find((other) => other.store === store && other.table === table)
-}
 
 /** Undefined if the table is missing or empty. */
 function findRowsIn(samples: readonly TableSample[] | undefined, table: TableSample): TableSample['rows'] | undefined {
@@ -34,7 +31,7 @@ function findRowsIn(samples: readonly TableSample[] | undefined, table: TableSam
  *
  * The other rows, such as those of the load, cannot be compared, because the RPO allows any of their earlier states. The
  * server's count of changes shows whether a command has touched them, provided that the app cannot be the cause: it
- * only adds rows to their table, or it is stopped.
+ * only adds rows to their table, or it is stopped. If the server has no such count, `NewestRows` takes its place.
  */
 export class EarlierRows {
   readonly #world: ComposeWorld
@@ -47,6 +44,7 @@ export class EarlierRows {
   /** The tables with rows or values that are not followed, as read before the fault. */
   #written: readonly (TableSample & Readonly<{ isAppendOnly: boolean }>)[] = []
   readonly #busyTables = new Set<string>()
+  readonly #newestRows = new NewestRows((names) => this.#readNewestRows(names))
   /** The tables that had all their followed rows after the latest command. */
   #intact: readonly TableSample[] = []
   /** Whether the app was stopped when the latest command began. */
@@ -69,7 +67,7 @@ export class EarlierRows {
 
   /** The tables in which a command's changes to the other rows cannot be told from those of the app. */
   get busyTables(): readonly string[] {
-    return [...this.#busyTables]
+    return [...new Set([...this.#busyTables, ...this.#newestRows.uncomparedTables])]
   }
 
   /** The first call chooses the rows. A later one drops the rows that are gone, and the values that have changed. */
@@ -83,6 +81,8 @@ export class EarlierRows {
       const hasOtherRows = now.isPartial || Object.keys(now.rows).some((id) => now.rows[id] !== earlier?.rows[id])
       return hasOtherRows || (!isAppendOnly && now.changes !== undefined) ? { ...now, isAppendOnly } : []
     })
+    const uncounted = this.#written.filter(({ changes }) => changes === undefined)
+    this.#newestRows.follow(uncounted)
     this.#samples = (this.#samples ?? current).flatMap((sample) => {
       const now = findIn(current, sample)
       if (now === undefined) return []
@@ -105,7 +105,11 @@ export class EarlierRows {
       this.#beforeCommands ??= []
       this.#intact = []
     }
-    if (action?.kind === 'failover') this.#site = this.#succession.failoverClient ?? this.#site
+    if (action?.kind === 'failover' && this.#succession.failoverClient !== undefined) {
+      this.#site = this.#succession.failoverClient
+      void this.#readReplicas()
+    }
+    if (this.#runningCommands === 0) await this.#newestRows.compare({ startsCommand: this.#followsCommand })
     if (!this.#followsCommand) {
       void this.#findSuspects()
       return { [Symbol.dispose]: () => void this.#findSuspects() }
@@ -130,7 +134,22 @@ export class EarlierRows {
     await waitUntil(poll, reportedWithinMs, signal, () => {}, intervalMs)
     // The server does not count the rows of a TRUNCATE, with which an app may rebuild a table.
     const lost = samples.map((sample) => (findIn(this.#intact, sample) ? { ...sample, mayHaveChanged: true } : sample))
-    return [...lost, ...this.#changedByCommands]
+    return [...lost, ...this.#changedByCommands, ...this.#newestRows.changedTables]
+  }
+
+  /**
+   * The app may have changed a row between the last sample and the fault. This reading keeps the commands from being
+   * blamed for that, if it ends before the first of them.
+   */
+  async #readReplicas(): Promise<void> {
+    const begun = this.#begunCommands
+    // A server that will be restored from a backup is not running yet.
+    const current = await this.#call('samples').catch(() => [])
+    if (begun === this.#begunCommands && !this.#hasUnreadCommands) this.#beforeCommands = current
+  }
+
+  async #readNewestRows(names: readonly string[]): Promise<readonly TableSample[]> {
+    return (await this.#succession.isAppStopped?.()) ? this.#call('samples', { newestOf: names }) : []
   }
 
   /** If the reading fails or a further command begins, a later reading covers these commands too. */
@@ -162,7 +181,8 @@ export class EarlierRows {
       Object.keys(findIn(this.#samples, now)?.rows ?? {}).every((id) => id in now.rows),
     )
     for (const table of this.#written) {
-      if (table.changes === undefined || !(table.isAppendOnly || isAppStopped)) {
+      if (table.changes === undefined) continue
+      if (!(table.isAppendOnly || isAppStopped)) {
         this.#busyTables.add(table.name)
         continue
       }

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { listDatabases } from '#databases/registry.ts'
 import { type ClientSettings, finalReadRequest, type WorkloadSettings, workloadSettings } from '#schema/load/driver.ts'
-import { tableSamples, tablesRequest, trackRequest } from '#schema/load/key-tables.ts'
+import { samplesRequest, tableSamples, tablesRequest, trackRequest } from '#schema/load/key-tables.ts'
 import { visitRequest } from '#schema/load/search.ts'
 import { setupRequest } from '#schema/load/setup.ts'
 import { type Area, ports } from '#schema/topology/sites.ts'
@@ -178,8 +178,8 @@ export async function configuredClient(
         await driver.tables?.track(expectShape(trackRequest, body).prefix)
         return {}
       })
-      control.post('/tables/samples', (_incoming, reply) =>
-        driver.tables?.sample().then((samples) => ({ samples }), unavailable(reply)),
+      control.post('/tables/samples', ({ body }, reply) =>
+        driver.tables?.sample(expectShape(samplesRequest, body)).then((samples) => ({ samples }), unavailable(reply)),
       )
       control.post('/tables/lost', { bodyLimit: maxSamplesBytes }, ({ body }, reply) =>
         driver.tables

@@ -5,9 +5,11 @@ import { parseDatabaseUrl, withDatabase } from '#databases/url.ts'
 import type { WrittenKey } from '#schema/load/driver.ts'
 import {
   acceptTableHint,
+  findIn,
   isStable,
   isUnchanged,
   rowsPerSample,
+  type SamplesRequest,
   type TableRows,
   type TableSample,
   type TableSettings,
@@ -130,16 +132,19 @@ export class KeyTables {
     })
   }
 
-  async sample(): Promise<readonly TableSample[]> {
+  async sample({ newestOf }: SamplesRequest = {}): Promise<readonly TableSample[]> {
     const samples: TableSample[] = []
-    await this.#forEachTable(async (place, { changes, digestQuery, listObjects }, select) => {
-      if (this.#settings.ignored.includes(place.name)) return
-      const texts = await select(digestQuery(rowsPerSample), place.name)
+    await this.#forEachTable(async (place, { changes, createdAt, digestQuery, newestQuery, listObjects }, select) => {
+      const query = newestOf === undefined ? digestQuery : newestQuery
+      const isWanted = newestOf?.includes(place.name) ?? !this.#settings.ignored.includes(place.name)
+      if (query === undefined || !isWanted) return
+      const texts = await select(query(rowsPerSample), place.name)
       const sample = { ...place, rows: byId(texts), isPartial: texts.length === rowsPerSample }
       samples.push({
         ...sample,
         changes: changes && changes.updated + changes.deleted,
         inserted: changes?.inserted,
+        createdAt,
         objects: await listObjects?.(),
       })
     })
@@ -149,7 +154,7 @@ export class KeyTables {
   async findLost(samples: readonly TableSample[]): Promise<readonly TableSample[]> {
     const lost = new Map(samples.map((sample) => [sample, sample]))
     await this.#forEachTable(async ({ store, table, name }, { changes, digestQuery, listObjects }, select) => {
-      const sample = samples.find((other) => other.store === store && other.table === table)
+      const sample = findIn(samples, { store, table })
       if (sample === undefined) return
       const { rows, suspects = [] } = sample
       const current = byId(await select(digestQuery(rowsPerSample), name))

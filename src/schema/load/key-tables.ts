@@ -72,6 +72,8 @@ const tableSample = z.object({
   changes: z.int().optional(),
   /** The number of rows that it has inserted. */
   inserted: z.int().optional(),
+  /** The time at which the table was created, if the server reports it. */
+  createdAt: z.string().optional(),
   /** Its working indexes, constraints, triggers and sequences. */
   objects: z.array(z.string()).readonly().optional(),
   /** The rows that changed while a user's command ran. If one still differs, the table is unverified. */
@@ -82,6 +84,17 @@ const tableSample = z.object({
   brokenObject: z.string().optional(),
 })
 export type TableSample = z.infer<typeof tableSample>
+
+export function findIn(
+  samples: readonly TableSample[] | undefined,
+  { store, table }: Pick<TableSample, 'store' | 'table'>,
+): TableSample | undefined {
+  return samples?.find((other) => other.store === store && other.table === table)
+}
+
+/** With `newestOf`, only the tables of these names are read, and their last rows instead of their first. */
+export const samplesRequest = z.object({ newestOf: z.array(z.string()).readonly().optional() })
+export type SamplesRequest = z.infer<typeof samplesRequest>
 
 /**
  * POST /tables/samples returns the first rows of each table. POST /tables/lost takes such samples, and returns those of

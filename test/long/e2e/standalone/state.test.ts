@@ -7,6 +7,14 @@ import { saveWagtailPage } from '#test/rigs/visits.ts'
 const locationsOf = (app: RealApp, state: string): string[] =>
   app.latestJournal().state!.rows.flatMap((row) => (row.state === state ? row.location : []))
 
+type Position = 'before the app starts' | 'last'
+
+function addScript(plan: string, command: string | readonly string[], position: Position): string {
+  const step = `  - ${JSON.stringify({ exec: { in: 'db-b', command } })}\n`
+  const index = position === 'last' ? plan.length : plan.lastIndexOf('  - start:')
+  return plan.slice(0, index) + step + plan.slice(index)
+}
+
 void test('Gitea loses its repositories and its stores, and passes with the printed block', async (context) => {
   const app = new RealApp(context, 'gitea')
   app.write('firedrill.yaml', app.read('topology.yaml'))
@@ -20,33 +28,38 @@ void test('Gitea loses its repositories and its stores, and passes with the prin
     assert.ok(locationsOf(app, 'verified').includes(location), location)
   assert.match(app.read('drills/latest/recovery-plan.md'), /cache, sessions and queue may still have data/)
 
-  await context.test("a plan's script that changes an old row is unverified, and a harmless one passes", async () => {
+  await context.test("a plan's script that changes a row is unverified, and a harmless one passes", async () => {
     await app.firedrill(0, 'plan')
     const plan = app.read('recovery-plan.yaml')
-    async function drillWith(statement: string, exitCode: number): Promise<void> {
-      const step = JSON.stringify({ exec: { in: 'db-b', command: ['psql', '-U', 'gitea', '-c', statement] } })
-      app.write('recovery-plan.yaml', `${plan}  - ${step}\n`)
+    async function drillWith(statement: string, position: Position, exitCode: number): Promise<void> {
+      app.write('recovery-plan.yaml', addScript(plan, ['psql', '-U', 'gitea', '-c', statement], position))
       await app.firedrill(exitCode, 'run', 'region-loss', '--skip-failback')
     }
-    await drillWith('ANALYZE', 0)
-    await drillWith('UPDATE email_address SET is_activated = false', 2)
+    await drillWith('ANALYZE', 'before the app starts', 0)
+    await drillWith('UPDATE email_address SET is_activated = false', 'last', 2)
     assert.deepEqual(locationsOf(app, 'unverified'), ['db:email_address'])
+    // Each write of the load changes this value. The container that copies the files is already running.
+    await drillWith('UPDATE repository SET num_milestones = 0', 'before the app starts', 2)
+    assert.deepEqual(locationsOf(app, 'unverified'), ['db:repository'])
   })
 })
 
-void test("a plan's script that changes an old row of MariaDB is unverified, and a harmless one passes", async (context) => {
+void test("a plan's script that changes a row of MariaDB is unverified, and a harmless one passes", async (context) => {
   const app = new RealApp(context, 'wordpress')
   app.write('firedrill.yaml', app.read('topology.yaml'))
   await app.firedrill(0, 'plan')
   const plan = app.read('recovery-plan.yaml')
-  async function drillWith(statement: string, exitCode: number): Promise<void> {
+  async function drillWith(statement: string, position: Position, exitCode: number): Promise<void> {
     const command = `mariadb -ublog -p"$MYSQL_PASSWORD" blog -e "${statement}"`
-    app.write('recovery-plan.yaml', `${plan}  - ${JSON.stringify({ exec: { in: 'db-b', command } })}\n`)
+    app.write('recovery-plan.yaml', addScript(plan, command, position))
     await app.firedrill(exitCode, 'run', 'region-loss', '--skip-failback')
   }
-  await drillWith("UPDATE wp_comments SET comment_author = 'nobody'", 2)
+  await drillWith("UPDATE wp_comments SET comment_author = 'nobody'", 'last', 2)
   assert.deepEqual(locationsOf(app, 'unverified'), ['db:wp_comments'])
-  await drillWith('ANALYZE TABLE wp_comments', 0)
+  const changeNewest = "UPDATE wp_term_taxonomy SET taxonomy = 'category' ORDER BY term_id DESC LIMIT 5"
+  await drillWith(changeNewest, 'before the app starts', 2)
+  assert.deepEqual(locationsOf(app, 'unverified'), ['db:wp_term_taxonomy'])
+  await drillWith('ANALYZE TABLE wp_comments', 'before the app starts', 0)
 })
 
 void test("Wagtail's volume of media is unverified until the printed block copies it", async (context) => {
