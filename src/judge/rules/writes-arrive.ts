@@ -45,7 +45,7 @@ function judgeTables({ context: { tables } }: Drill): readonly Outcome[] {
 
 /** Such as `5 of 31 updates`. */
 function countOf(some: readonly Wait[], all: readonly Wait[], noun: string): string {
-  return `${some.length} of ${formatCount(all.length, noun)}`
+  return `${some.length.toLocaleString('en-US')} of ${formatCount(all.length, noun)}`
 }
 
 function describeMissing({ context: { record } }: Drill, path: PathResult): string {
