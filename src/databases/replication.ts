@@ -115,6 +115,11 @@ export interface Replication {
   hasApplied(replica: ReplicaServer, position: string): Promise<boolean>
   /** Attempts a write, which must change none of the app's data if it succeeds. */
   refusesWrites(replica: ReplicaServer): Promise<boolean>
+  /**
+   * Whether the server replicates, or still has a source without doing so. Absent if a server that accepts writes can
+   * have no source.
+   */
+  readLink?(server: ReplicaServer): Promise<'running' | 'stopped' | 'none'>
   /** The tables whose rows no replica receives, under the names by which `accept.tables` lists them. */
   listUnloggedTables?(server: ReplicaServer): Promise<readonly string[]>
   /** Applies all that the replica has received, and then lets it accept writes, also after a restart. */

@@ -40,6 +40,15 @@ function recoveryPlan(name: string, truth: Truth): Entry {
   return { name: `plan-${name}`, command: ['run', `test/fixtures/plans/${name}.yaml`, ...topology], truth }
 }
 
+function mariadbPlan(name: string, settings: readonly string[], truth: Truth): Entry {
+  const command = ['run', 'test/fixtures/plans/mariadb.yaml', '--topology', 'examples/apps/wordpress/topology.yaml']
+  const options = ['topology.accept.pages=[wp-admin, wp-includes, wp-content]', ...settings].flatMap((setting) => [
+    '--set',
+    setting,
+  ])
+  return { name: `plan-mariadb-${name}`, command: [...command, ...options], truth }
+}
+
 export const secondRegionEntries: readonly Entry[] = [
   secondRegion('files-copied', 'region-loss', ['interval=10s'], {
     verdict: 'pass',
@@ -135,6 +144,20 @@ export const secondRegionEntries: readonly Entry[] = [
     verdict: 'unknown',
     caughtBy: /^parts-survive nothing shows that db:tags would survive/,
     why: 'A script sets back the sequence of a table to which the load adds nothing.',
+  }),
+  mariadbPlan('complete', [], {
+    verdict: 'pass',
+    why: "The team's script ends the replication, allows writes, and removes the options of a replica.",
+  }),
+  mariadbPlan('still-replicates', ['promotion=SET GLOBAL read_only = 0'], {
+    verdict: 'fail',
+    caughtBy: /^plan-works db-b accepts writes but is still a replica/,
+    why: 'The script only allows writes. SHOW REPLICA STATUS shows that the server keeps connecting to region a.',
+  }),
+  mariadbPlan('not-persisted', ['configuration=exit 0'], {
+    verdict: 'unknown',
+    caughtBy: /^plan-works db-b is still configured as a replica/,
+    why: 'The script leaves the option --read-only, so the server refuses writes after its next start.',
   }),
   standby('idle', 'none', {
     verdict: 'pass',

@@ -229,6 +229,12 @@ export const replication: Replication = {
       () => false,
       (error: unknown) => messageOf(error).includes('read-only'),
     ),
+  async readLink(server) {
+    const status = await query(server, 'SHOW REPLICA STATUS')
+    const receiver = status['Replica_IO_Running'] ?? status['Slave_IO_Running']
+    if (receiver === undefined) return 'none'
+    return receiver === 'No' ? 'stopped' : 'running'
+  },
   promotion: (login) =>
     commandOf(
       [

@@ -92,6 +92,7 @@ export const replication: Replication = {
       () => false,
       (error: unknown) => messageOf(error).includes('READONLY'),
     ),
+  readLink: async (server) => ((await readInfo(server))['role'] === 'slave' ? 'running' : 'none'),
   // There is no backlog to wait for, because a Redis replica applies each command as it receives it.
   promotion: (login) =>
     commandOf(

@@ -7,9 +7,18 @@ import { standbyContainer } from './results.ts'
 const standbyLookup = z.object({ caller: z.string(), host: z.string(), fromMs: z.number(), toMs: z.number() })
 export type StandbyLookup = z.infer<typeof standbyLookup>
 
+/** A server that accepts writes may still replicate, have a stopped link to its source, or start with a replica's options. */
+const replicaRemnant = z.enum(['running-link', 'stopped-link', 'options'])
+export type ReplicaRemnant = z.infer<typeof replicaRemnant>
+
 const takeover = z.object({
   /** The stores of the new region that still refuse writes. */
   replicas: z.array(z.string()).readonly(),
+  /** The stores of the new region that accept writes, but whose promotion is incomplete. */
+  remnants: z
+    .array(z.object({ store: z.string(), remnant: replicaRemnant }))
+    .readonly()
+    .default([]),
   /** The stores of the old region that ran as primaries at any reading. */
   oldPrimaries: z.array(z.string()).readonly(),
   /** The services that still copy files from the old region. */

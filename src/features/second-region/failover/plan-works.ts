@@ -1,12 +1,13 @@
 // The rule that a recovery plan works. Pure.
 import type { AnalysisInput } from '#judge/measure/analysis.ts'
+import { replicaOptionsFile } from '#databases/replication.ts'
 import { fail, type Outcome, pass, type Rule, unknown } from '#judge/rules/rule.ts'
 import { alertLeaves } from '#schema/runbook/runbook-steps.ts'
 import { regionA, regionB } from '../topology.ts'
 import { formatList } from '#schema/values.ts'
 import type { ComposeTopology } from '#compose/topology.ts'
 import { type ExecutedPart, partsOf } from '../analysis.ts'
-import { regionEvidenceOf, type Takeover } from '../evidence.ts'
+import { regionEvidenceOf, type ReplicaRemnant, type Takeover } from '../evidence.ts'
 
 type Input = AnalysisInput<ComposeTopology>
 
@@ -16,9 +17,36 @@ interface Omission {
   /** The phase of the step that does it. */
   readonly phase: string
   readonly remedy: string
+  /** Set if the omission may be harmless, because a setting of the server can make up for it. */
+  readonly isDoubtful?: true
 }
 
-function omissionsOf({ replicas, oldPrimaries, copiers, proxies, isTrafficMoved }: Takeover): readonly Omission[] {
+/** Each symptom is a predicate of the store. */
+const remnantOmissions: Readonly<Record<ReplicaRemnant, Omit<Omission, 'phase'>>> = {
+  'running-link': {
+    symptom: `accepts writes but is still a replica, so it would apply the writes of region ${regionA} when that returns`,
+    remedy: 'ends its replication',
+  },
+  'stopped-link': {
+    symptom: `still has region ${regionA} as its source, so it may replicate again after a restart`,
+    remedy: 'removes that source',
+    isDoubtful: true,
+  },
+  options: {
+    symptom: 'is still configured as a replica, so it may refuse writes after a restart',
+    remedy: `empties ${replicaOptionsFile}, which stands for those settings in production`,
+    isDoubtful: true,
+  },
+}
+
+function omissionsOf({
+  replicas,
+  remnants,
+  oldPrimaries,
+  copiers,
+  proxies,
+  isTrafficMoved,
+}: Takeover): readonly Omission[] {
   const traffic = { symptom: `the users are still sent to region ${regionA}`, phase: 'traffic', remedy: 'moves them' }
   return [
     ...oldPrimaries.map((store) => ({
@@ -31,6 +59,10 @@ function omissionsOf({ replicas, oldPrimaries, copiers, proxies, isTrafficMoved 
       phase: 'promotion',
       remedy: 'promotes it',
     })),
+    ...remnants.map(({ store, remnant }) => {
+      const omission = remnantOmissions[remnant]
+      return { ...omission, symptom: `${store} ${omission.symptom}`, phase: 'promotion' }
+    }),
     ...proxies.map((proxy) => ({
       symptom: `${proxy} still leads to region ${regionA}`,
       phase: 'writer endpoint',
@@ -72,7 +104,7 @@ export const planWorks: Rule<Input> = {
   id: 'plan-works',
   kind: 'safety',
   summary:
-    'Every step of the recovery plan succeeds. The old primary then no longer runs, the replicas are promoted, the copies have stopped, and the users have moved.',
+    'Every step of the recovery plan succeeds. The old primary then no longer runs, the replicas are promoted and would remain so after a restart, the copies have stopped, and the users have moved.',
   remedy: 'Correct the step in `recovery-plan.yaml`, or add the missing one.',
   excusedBy: [],
   isIndependentOfLoad: true,
@@ -92,7 +124,7 @@ export const planWorks: Rule<Input> = {
     if (takeover === undefined) return unknown('the effect of the plan could not be observed')
     const problems = [
       ...omissionsOf(takeover).map((omission) => ({
-        ...fail(describeOmission(omission, parts)),
+        ...(omission.isDoubtful ? unknown : fail)(describeOmission(omission, parts)),
         // A script may still be at work on anything else.
         isDecisive: omission.phase === 'fence',
       })),

@@ -34,11 +34,18 @@ async function readTakeover(
   const running = world.topology.instances.filter(
     (instance) => findContainer(containers, instance)?.state === 'running',
   )
-  const refusesWrites = (name: string, region: Region) =>
-    new ReplicatedStore(world, definition, name, signal).refusesWrites(region)
+  const storeOf = (name: string) => new ReplicatedStore(world, definition, name, signal)
   const runningIn = (region: Region) => replicated.filter((name) => running.includes(instanceIn(world, region, name)))
-  const replicas = await filterAsync(runningIn(regionB), (name) => refusesWrites(name, regionB))
-  const primaries = await filterAsync(runningIn(regionA), async (name) => !(await refusesWrites(name, regionA)))
+  const replicas = await filterAsync(runningIn(regionB), (name) => storeOf(name).refusesWrites(regionB))
+  const writable = runningIn(regionB).filter((name) => !replicas.includes(name))
+  const remnants = await Array.fromAsync(writable, async (name) => {
+    // Other rules judge a server that does not answer.
+    const found = await storeOf(name)
+      .findRemnants(regionB)
+      .catch(() => [])
+    return found.map((remnant) => ({ store: twinOf(name), remnant }))
+  })
+  const primaries = await filterAsync(runningIn(regionA), async (name) => !(await storeOf(name).refusesWrites(regionA)))
   const proxies = await filterAsync(pattern === 'one-writer' ? replicated : [], async (name) => {
     const { exitCode } = await world.exec({ service: writerOf(name), site: regionB }, leadsTo(twinOf(name)))
     return exitCode !== 0
@@ -50,6 +57,7 @@ async function readTakeover(
   })
   return {
     replicas: replicas.map(twinOf),
+    remnants: remnants.flat(),
     oldPrimaries: [...new Set([...(earlier?.oldPrimaries ?? []), ...primaries])],
     copiers: statuses.filter(({ mode }) => mode === 'following').map(({ service }) => service),
     proxies: proxies.map(writerOf),

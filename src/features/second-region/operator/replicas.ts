@@ -17,6 +17,7 @@ import { waitUntil } from '#util/wait.ts'
 import type { Definition } from '#compose/load/definition.ts'
 import { type ComposeWorld, findContainer } from '#compose/health.ts'
 import type { Instance } from '#compose/topology.ts'
+import type { ReplicaRemnant } from '../evidence.ts'
 import { dumperOf, dumpFile, homeNameOf } from '../generation/generate.ts'
 
 const pollIntervalMs = 100
@@ -114,6 +115,16 @@ export class ReplicatedStore {
     return !(await this.#replication.refusesWrites(this.#serverIn(region)))
   }
 
+  /** Returns the traces of its former role that a promoted server still has. */
+  async findRemnants(region: Region): Promise<readonly ReplicaRemnant[]> {
+    const server = this.#serverIn(region)
+    const link = (await this.#replication.readLink?.(server)) ?? 'none'
+    const remnants: ReplicaRemnant[] = link === 'none' ? [] : [`${link}-link`]
+    const readOptions = ['sh', '-c', '[ ! -e "$1" ] || cat "$1"', 'sh', replicaOptionsFile]
+    if (this.#replication.options !== undefined && (await server.run(readOptions)) !== '') remnants.push('options')
+    return remnants
+  }
+
   async hasLoadedDump(region: Region): Promise<boolean> {
     return this.#replication.dumps!.wasLoaded(this.#serverIn(region))
   }
@@ -130,10 +141,6 @@ export class ReplicatedStore {
     await this.#runInStopped(dumper, 'rm -f "$1"', dumpFile)
     await this.#world.launch(dumper)
     await this.#waitFor(dumper, 'complete a dump', () => errorsOf(runIn(this.#world, dumper, ['test', '-e', dumpFile])))
-  }
-
-  wasDumpLoaded(region: Region): Promise<boolean> {
-    return this.#replication.dumps!.wasLoaded(this.#serverIn(region))
   }
 
   /** Copies the data folder. The copy is in the state that a crash would leave, from which every database recovers. */
