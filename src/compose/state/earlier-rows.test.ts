@@ -88,9 +88,10 @@ test('a row is no suspect if the app changed it just before the fault, and the r
 
 /**
  * Drills a server that counts no changes. The step `culprit` changes a row that the load wrote.
+ * @param plan the names of the steps; those that `|` joins run in parallel
  * @returns the tables with such a change, and those that were not compared
  */
-async function changeNewestRow(names: readonly (keyof typeof steps)[], culprit: string, change: Partial<TableSample>) {
+async function changeNewestRow(plan: readonly string[], culprit: string, change: Partial<TableSample>) {
   const table = { store: 'db', table: 'jobs', name: 'jobs', rows: {}, isPartial: false, createdAt: 'earlier' }
   let current: TableSample = table
   let isAppStopped = true
@@ -102,11 +103,12 @@ async function changeNewestRow(names: readonly (keyof typeof steps)[], culprit: 
   await rows.sample(na)
   current = { ...table, rows: { later: 'pending' } }
   await rows.sample(na)
-  for (const name of ['fault', ...names] as const) {
-    using _watch = await rows.watch(steps[name] as SingleStep)
+  async function run(name: string): Promise<void> {
+    using _watch = await rows.watch(steps[name as keyof typeof steps] as SingleStep)
     if (name === culprit) current = { ...current, rows: { later: 'cancelled' }, ...change }
     if (name === 'start') isAppStopped = false
   }
+  for (const parallel of ['fault', ...plan]) await Promise.all(parallel.split('|').map(run))
   const changed = await rows.findLost(na, new AbortController().signal)
   return [changed.map(({ name }) => name), rows.busyTables]
 }
@@ -115,6 +117,11 @@ test('without a count of changes, the newest rows are compared around each comma
   assert.deepEqual(await changeNewestRow(['script', 'person', 'start'], 'script', {}), [['jobs'], []])
   assert.deepEqual(await changeNewestRow(['script', 'person', 'start'], 'person', { rows: {} }), [['jobs'], []])
   assert.deepEqual(await changeNewestRow(['script', 'start', 'recovery'], 'start', {}), [[], []])
+})
+
+test('a parallel step does not hide the change of a command', async () => {
+  for (const parallel of ['script|recovery', 'recovery|script', 'person|script'])
+    assert.deepEqual(await changeNewestRow(['person', parallel, 'start'], 'script', {}), [['jobs'], []], parallel)
 })
 
 test('the newest rows are not compared if a command recreates their table, or if the app runs', async () => {

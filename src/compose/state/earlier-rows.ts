@@ -45,6 +45,8 @@ export class EarlierRows {
   #written: readonly (TableSample & Readonly<{ isAppendOnly: boolean }>)[] = []
   readonly #busyTables = new Set<string>()
   readonly #newestRows = new NewestRows((names) => this.#readNewestRows(names))
+  /** The latest comparison of the newest rows, through which steps in parallel branches take turns. */
+  #comparison = Promise.resolve()
   /** The tables that had all their followed rows after the latest command. */
   #intact: readonly TableSample[] = []
   /** Whether the app was stopped when the latest command began. */
@@ -109,9 +111,12 @@ export class EarlierRows {
       this.#site = this.#succession.failoverClient
       void this.#readReplicas()
     }
-    if (this.#runningCommands === 0) await this.#newestRows.compare({ startsCommand: this.#followsCommand })
-    if (!this.#followsCommand) {
+    const startsCommand = this.#followsCommand
+    if (this.#runningCommands === 0)
+      this.#comparison = this.#comparison.then(() => this.#newestRows.compare({ startsCommand }))
+    if (!startsCommand) {
       void this.#findSuspects()
+      await this.#comparison
       return { [Symbol.dispose]: () => void this.#findSuspects() }
     }
     this.#begunCommands++
@@ -119,6 +124,7 @@ export class EarlierRows {
     this.#hasUnreadCommands = true
     this.#isAppStopped = this.#succession.isAppStopped?.().catch(() => false)
     this.#beforeCommands ??= await this.#call('samples').catch(() => [])
+    await this.#comparison
     return { [Symbol.dispose]: () => void this.#runningCommands-- }
   }
 

@@ -1,7 +1,7 @@
 // Finds the rows that a user's commands change on a server that does not count changes, such as MySQL.
 import { findIn, type TableSample } from '#schema/load/key-tables.ts'
 
-export interface ChangedTable {
+interface ChangedTable {
   readonly store: string
   readonly name: string
   readonly changedRows: number
