@@ -77,7 +77,7 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
     topology(/$/, 'dependencies: { db1: { url: redis://:hunter2@example.com } }'),
     /topology.yaml:7:.*not a service/,
   ],
-  ['a former key', topology(/$/, 'database: redis://:hunter2@db1'), /topology.yaml:7:.*one key.*dependencies: \{ db/],
+  ['an unknown key', topology(/$/, 'database: redis://:hunter2@db1'), /topology.yaml:7:.*database/],
   ['an unplaced service', compose('  cache: { image: redis }'), /topology.yaml:3:.*not placed: cache/],
   ['a service placed twice', topology('[db3]', '[db3, db1]'), /topology.yaml:5:16: .*already placed in regions.east/],
   ['a cluster without regions', topology(/regions:\n( .*\n)+/, ''), /regions: a cluster needs this key/],

@@ -79,7 +79,6 @@ export function withKeys({ file }: Definition, keys: object, variables: Variable
 
 async function definitionOf(file: SourceFile, environment: Variables): Promise<Definition> {
   refuseOpenValues(file)
-  refuseFormerKeys(file)
   const stated = parseSettings(file, topologySchema(file.data)) as TopologySettings
   const compose = stated.compose.map((path) => resolve(dirname(file.path), path))
   for (const path of compose)
@@ -286,18 +285,6 @@ function refuseOpenValues(file: SourceFile): void {
     file.describe({ path, message: `replace ${openValue}. ${file.commentAbove(path)}` }),
   )
   if (problems.length > 0) throw new RunbookInvalid(problems)
-}
-
-/** Refuses the keys of earlier versions. The message quotes no value, because a URL may contain a password. */
-function refuseFormerKeys(file: SourceFile): void {
-  const key = Object.keys(file.data ?? {}).find((name) => ['database', 'provider', 'stores'].includes(name))
-  if (key === undefined) return
-  const example = '{ db: { url: postgres://db/app, provider: rds }, queue: { port: 5672, optional: true } }'
-  reject(
-    file,
-    [key],
-    `"database", "provider" and "stores" are now one key. Write, for example, dependencies: ${example}`,
-  )
 }
 
 export function parseSettings<Settings>(file: SourceFile, schema: z.ZodType<Settings>): Settings {
