@@ -19,10 +19,8 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - name: Check formatting, types and lint rules
-        run: npm run check
       # Tests install packages and switch users.
-      - name: Run the quick suite and the rest as root
+      - name: Run the checks and the tests as root
         run: sudo env "PATH=$PATH" CI=true .ci/run
       - name: Make the drill records and logs readable
         if: failure()

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { globSync } from 'node:fs'
 import { join, relative } from 'node:path'
+import { runProcess } from '#util/child-process.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { buildImages, type BuildOptions } from '#world/images/build-images.ts'
@@ -9,11 +10,23 @@ import { removeWorld } from '#world/down.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
 import { createInterruptSignal, hostConfig, printNotice } from '#cli/shared.ts'
 import { fileLimitsMs, type RunnerOptions, runTestGroups, type TestGroup } from './test-runner.ts'
-import { generatesCases, isLong, planTests, selectShard, suiteNames, type TestPlan, worldOf } from './test-plan.ts'
+import {
+  generatesCases,
+  isLong,
+  planTests,
+  selectShard,
+  selectShare,
+  suiteNames,
+  type TestPlan,
+  worldOf,
+} from './test-plan.ts'
 import { shippedImages } from './shipped-images.ts'
 
 /** Three small compose stacks fit on two cores. Two larger worlds would distort each other's drills. */
 const concurrencyOf = (files: readonly string[]): number => (files[0]?.startsWith('test/e2e/compose/') ? 3 : 1)
+
+/** Some long files take a quarter of an hour, which CI does not have. */
+const shareStartWithinMs = 2 * 60_000
 
 type UnitGroups = Readonly<Record<'plain' | 'generated', TestGroup>>
 
@@ -25,9 +38,9 @@ export interface TestOptions {
 
 /** Runs test files, folders or suites. Returns whether every test passed. */
 export async function runTests(names: readonly string[], { shard, totals }: TestOptions): Promise<boolean> {
-  const selectors = names.map((name) => (suiteNames.includes(name) ? name : relative(checkout, name)))
-  if (selectors.length === 0) selectors.push('quick')
   const files = globSync('**/*.test.ts', { cwd: checkout, exclude: ['**/node_modules', 'drills'] })
+  const isShare = names.join() === 'share'
+  const selectors = isShare ? await announceShare(files) : selectorsOf(names)
   const whole = planTests(selectors, files)
   const plan = shard === undefined ? whole : selectShard(whole, shard)
   const needsDocker = plan.integration.length + plan.worlds.length > 0
@@ -47,13 +60,30 @@ export async function runTests(names: readonly string[], { shard, totals }: Test
   }
   const hasLongFiles = [plan.unit, ...plan.worlds].flat().some(isLong)
   const fileLimitMs = hasLongFiles ? fileLimitsMs.long : fileLimitsMs.ci
-  const suite = suiteNames.find((name) => name === selectors.join()) ?? 'files'
+  const suite = isShare ? 'share' : (suiteNames.find((name) => name === selectors.join()) ?? 'files')
   const logFile = join(checkout, '.firedrill', `test-${suite}.log`)
-  const options = { cwd: checkout, logFile, isShard: shard !== undefined, totalsFile: totals, fileLimitMs }
+  const startWithinMs = isShare ? shareStartWithinMs : undefined
+  const isShard = shard !== undefined
+  const options = { cwd: checkout, logFile, isShard, totalsFile: totals, fileLimitMs, startWithinMs }
   if (suite === 'quick') printNotice('this is the quick suite; "./firedrill test rest" runs the other tests of CI')
   if (!needsDocker) return runTestGroups([unit.plain, unit.generated], options)
   const images = suite === 'quick' ? shippedImages(false) : [...shippedImages(false), 'disks', 'clock', 'downloader']
   return withImages(unit, plan, images, options)
+}
+
+function selectorsOf(names: readonly string[]): readonly string[] {
+  if (names.length === 0) return ['quick']
+  return names.map((name) => (suiteNames.includes(name) ? name : relative(checkout, name)))
+}
+
+/** Prints and returns the long files that CI runs for the checkout's commit. */
+async function announceShare(files: readonly string[]): Promise<readonly string[]> {
+  const { stdout } = await runProcess(['git', '-c', 'safe.directory=*', '-C', checkout, 'rev-parse', 'HEAD'])
+  const commit = stdout.trim()
+  const share = selectShare(files, commit)
+  const owner = commit === '' ? 'a checkout without a commit' : `commit ${commit.slice(0, 8)}`
+  printNotice(`the share of the long suite for ${owner} is ${share.join(' and ')}`)
+  return share
 }
 
 /** Sets up Docker and builds images while the tests that do not need them run. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
-import { planTests, selectShard } from './test-plan.ts'
+import { planTests, selectShard, selectShare } from './test-plan.ts'
 
 const unit = 'src/world/up.test.ts'
 const integration = 'test/integration/wan.test.ts'
@@ -64,4 +64,17 @@ void test('the two levels of CI run every file outside test/long exactly once, a
 void test('the quick suite has the corpus and a real region-loss', () => {
   for (const file of ['test/corpus/corpus.test.ts', 'test/e2e/active-passive/region-loss.test.ts'])
     assert.ok(filesOf('quick').includes(file), file)
+})
+
+void test('a commit always has the same share of the long suite, and the shares reach every long file', () => {
+  const longFiles = [longCold, 'test/long/e2e/standalone/b.test.ts', longIntegration, 'test/long/unit/c.test.ts']
+  const all = [unit, cold, ...longFiles]
+  const commits = Array.from({ length: 20 }, (_, index) => `commit${index}`)
+  for (const commit of commits) {
+    const share = selectShare(all, commit)
+    assert.deepEqual(selectShare(all.toReversed(), commit), share)
+    assert.equal(share.length, 2)
+    assert.equal(share.filter((file) => file.includes('/e2e/')).length, 1)
+  }
+  assert.deepEqual(new Set(commits.flatMap((commit) => selectShare(all, commit))), new Set(longFiles))
 })

@@ -1,4 +1,5 @@
 // Selects and orders test files. A file's folder decides how it runs; see "Writing tests" in HACKING.md.
+import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
 import { EnvironmentError } from '#util/errors.ts'
 
@@ -83,6 +84,13 @@ export function planTests(selectors: readonly string[], files: readonly string[]
     ),
     final: runsDrills ? [drillCheck] : [],
   }
+}
+
+/** Chooses one end-to-end file and one other file of the long suite. Each file is as likely as any of its kind. */
+export function selectShare(files: readonly string[], commit: string): readonly string[] {
+  const rankOf = (file: string): string => hash('sha256', `${commit} ${file}`)
+  const ranked = files.filter(isLong).toSorted((left, right) => rankOf(left).localeCompare(rankOf(right)))
+  return [...Map.groupBy(ranked, (file) => kindOf(file) === 'e2e').values()].flatMap((kind) => kind.slice(0, 1))
 }
 
 export function worldOf(file: string): string {

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { after, test } from 'node:test'
 import { type ProcessResult, runProcess } from '#util/child-process.ts'
 import { checkout } from '#world/host/checkout.ts'
-import type { TestGroup } from './test-runner.ts'
+import type { RunnerOptions, TestGroup } from './test-runner.ts'
 
 const folder = await mkdtemp(join(tmpdir(), 'test-runner-'))
 const logFile = join(folder, 'test.log')
@@ -22,8 +22,8 @@ async function groupOf(bodies: Record<string, string>, settings: Partial<TestGro
 }
 
 /** Uses a child process, because Node's test runner does not run recursively. */
-async function runGroups(groups: readonly TestGroup[], totalsFile?: string): Promise<ProcessResult> {
-  const options = { cwd: folder, logFile, fileLimitMs: 60_000, totalsFile }
+async function runGroups(groups: readonly TestGroup[], settings: Partial<RunnerOptions> = {}): Promise<ProcessResult> {
+  const options = { cwd: folder, logFile, fileLimitMs: 60_000, ...settings }
   const program = join(folder, 'program.mjs')
   await writeFile(
     program,
@@ -39,8 +39,8 @@ const plant = `() => { throw new Error('planted') }`
 void test('prints only failures and totals, adds up the runs that share a file, and logs the rest', async () => {
   const totalsFile = join(folder, 'totals.json')
   const failing = await groupOf({ 'bad.mjs': `test('breaks', ${plant})` }, { batched: true, inBackground: true })
-  assert.equal((await runGroups([failing], totalsFile)).exitCode, 1)
-  const { exitCode, stdout, stderr } = await runGroups([await groupOf({ 'good.mjs': passes })], totalsFile)
+  assert.equal((await runGroups([failing], { totalsFile })).exitCode, 1)
+  const { exitCode, stdout, stderr } = await runGroups([await groupOf({ 'good.mjs': passes })], { totalsFile })
   assert.equal(exitCode, 0)
   assert.match(stdout, /^\n✖ breaks \(bad\.mjs:2\)\n {4}planted\n\nℹ tests 2\nℹ suites 1\nℹ pass 1\nℹ fail 1\n/)
   assert.match(stderr, /test\.log\n[^]*✔ some: 1 passed in \d+ s\n$/)
@@ -65,14 +65,28 @@ void test('a batch reports a failed import, a failed hook and an early exit', as
   assert.match(stdout, /✖ batch\/import\.mjs.*\n.*planted[^]*✖ batch\/hook\.mjs.*\n.*planted[^]*✖ .*exit\.mjs/)
 })
 
-void test('.ci/run runs the second level whatever the first did, and fails if either failed', async () => {
+void test('.ci/run runs every level whatever the others did, and fails if any failed', async () => {
   await cp(join(checkout, '.ci/run'), join(folder, '.ci/run'))
-  const launcher = '#!/bin/sh\necho "$@"\ncase $2 in rest) exit "$REST" ;; *) exit "$QUICK" ;; esac\n'
-  await writeFile(join(folder, 'firedrill'), launcher, { mode: 0o755 })
-  for (const [quick, rest, expected] of ['000', '101', '011', '303'].map((codes) => codes.split(''))) {
-    const environment = { ...process.env, QUICK: quick, REST: rest }
+  const script = '#!/bin/sh\necho "$@"\n[ "$2" != "$FAILING" ]\n'
+  for (const program of ['firedrill', 'npm']) await writeFile(join(folder, program), script, { mode: 0o755 })
+  for (const failing of ['nothing', 'check', '--totals', 'rest', 'share']) {
+    const environment = { ...process.env, PATH: `${folder}:${process.env['PATH']}`, FAILING: failing }
     const { exitCode, stdout } = await runProcess([join(folder, '.ci/run')], { environment })
-    assert.equal(String(exitCode), expected)
-    assert.match(stdout, /^test --totals (\S+)\ntest rest --totals \1\n$/)
+    assert.equal(exitCode, failing === 'nothing' ? 0 : 1)
+    assert.match(stdout, /^run check\ntest --totals (\S+)\ntest rest --totals \1\ntest share --totals \1\n/)
+    assert.equal(stdout.includes('"npm run check" failed'), failing === 'check')
   }
+})
+
+void test('after its deadline a run skips the remaining tests, and still cleans up', async () => {
+  const body = `import { mock } from 'node:test'
+after(() => console.log('cleaned up'))
+test('ends late', () => { mock.method(Date, 'now', () => Infinity) })
+test('too late', { timeout: 1000 }, ${plant})`
+  const groups = [await groupOf({ 'late.mjs': body })]
+  const { exitCode, stdout } = await runGroups(groups, { startWithinMs: 3_600_000 })
+  assert.equal(exitCode, 0)
+  assert.match(stdout, /ℹ pass 1\nℹ fail 0\nℹ cancelled 0\nℹ skipped 1\n/)
+  assert.match(await readFile(logFile, 'utf8'), /cleaned up/)
+  assert.equal((await runGroups(groups)).exitCode, 1)
 })

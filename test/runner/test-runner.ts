@@ -36,6 +36,8 @@ export interface RunnerOptions {
   /** Stops the running files and skips the rest. */
   readonly signal?: AbortSignal | undefined
   readonly fileLimitMs: number
+  /** A test that has not started this long after the start of its file is skipped. */
+  readonly startWithinMs?: number | undefined
   /** Run ID, included in the names of the test worlds (test/rigs/world-name.ts). */
   readonly run?: string
   readonly isShard?: boolean
@@ -56,10 +58,13 @@ export async function runTestGroups(groups: readonly TestGroup[], options: Runne
     ...loadHostConfig().environment,
     FIREDRILL_TESTS_SINCE: new Date().toISOString(),
     FIREDRILL_TEST_FILE_LIMIT_MS: String(fileLimitMs),
+    FIREDRILL_TEST_START_WITHIN_MS: String(options.startWithinMs ?? ''),
     FIREDRILL_TESTS_RUN: run,
     FIREDRILL_TESTS_SHARDED: String(isShard),
   }
   const execArgv = ['--import', new URL('./file-limit.ts', import.meta.url).href]
+  if (options.startWithinMs !== undefined)
+    execArgv.push('--import', new URL('./skip-late-tests.ts', import.meta.url).href)
   await using scratch = await mkdtempDisposable(join(tmpdir(), 'firedrill-tests-'))
   await writeFile(logFile, '')
   printNotice(`the whole log is written to ${relative(process.cwd(), logFile)}`)

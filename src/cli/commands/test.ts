@@ -7,7 +7,7 @@ export function registerTest(program: Command): void {
     .description('run the tests; by default, the quick suite')
     .argument(
       '[tests...]',
-      'test files, folders or suites (quick, rest, ci, unit, integration, e2e, long, full); ci is quick plus rest, and full is ci plus long',
+      "test files, folders or suites (quick, rest, ci, unit, integration, e2e, long, full, share); ci is quick plus rest, full is ci plus long, and share is this commit's part of long",
     )
     .option('--shard <I/N>', 'run part I of N; tests that share a world stay together')
     .option('--totals <file>', 'add the results to those of earlier runs with this file')
