@@ -92,7 +92,7 @@ void test('validate checks every runbook in a folder', async () => {
   })
   const own = await firedrillInProcess('validate', runbook, '--topology', 'examples/etcd/topology.yaml')
   assert.equal(own.exitCode, 0, own.stderr)
-  await writeFile(join(folder.path, 'bad.yml'), 'title: 5\n')
+  await writeFile(join(folder.path, 'bad.yml'), 'title: [5]\n')
   const { exitCode, stdout, stderr } = await firedrillInProcess('validate', folder.path)
   assert.equal(exitCode, 3)
   assert.equal(stdout, `${runbook} is valid\n`)

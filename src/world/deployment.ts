@@ -21,6 +21,8 @@ export interface PrepareContext {
   /** Whether the hub runs in a virtual machine with which this machine shares its files. */
   readonly isHubVirtual: boolean
   readonly composeVersion: string
+  /** True if the compose file is only printed, so that nothing may be built, pulled or started. */
+  readonly isPreview: boolean
   /**
    * Runs Docker Compose against the hub, with additional variables. Builds run one at a time. Rejects only if it is
    * interrupted.

@@ -26,6 +26,7 @@ export interface DockerTools {
   readonly config: HostConfig
   readonly compose: Compose
   readonly signal: AbortSignal
+  readonly isPreview?: true
 }
 
 /** The inputs of a world besides its topology. */
@@ -91,6 +92,7 @@ export function createPrepareContext(tools: DockerTools, secrets: string[], inpu
     isHubRemote: !/^(unix|npipe):/.test(engine.endpoint.host) && engine.machine !== hostname(),
     isHubVirtual: engine.product.hasOwnMachine && engine.product.name !== 'rootless Docker',
     composeVersion: compose.version,
+    isPreview: tools.isPreview === true,
     async runCompose(argv, options) {
       const base = await composeEnvironment(config.environment, engine.endpoint)
       const environment = { ...base, ...options.environment }

@@ -43,7 +43,7 @@ export function registerInit(program: Command): void {
 
 async function init(folder: string | undefined, { from }: InitOptions): Promise<void> {
   if (folder?.trim() === '') throw new EnvironmentError('the folder name is empty; specify a folder, or omit it')
-  const paths = from.length > 0 ? from.map((path) => resolve(path)) : findComposeFiles(folder ?? '.')
+  const paths = from.length > 0 ? from.map((path) => resolve(path)) : await findComposeFiles(folder ?? '.')
   if (paths.length === 0)
     throw new EnvironmentError(
       `found no compose file in this folder or above; name it with --from. To drill the built-in stack instead, run ${firedrill} run region-loss`,

@@ -54,6 +54,7 @@ import { addRecreateOption, type RecreateOptions, WorldManager } from '../target
 import { setExtensibleAction } from '../extend-command.ts'
 import { commandOf, rateOption, type RunSettings, setsSites, settingsOf } from '../options/run-settings.ts'
 import { matchRunbooks, type TopologySelection } from '../target/match-runbooks.ts'
+import { noteUnusedInputs } from '../target/unused-inputs.ts'
 
 export interface RunOptions extends OutputOptions, RunSettings, RecreateOptions, CaseOptions {
   readonly world: string
@@ -116,7 +117,9 @@ export async function resolveRequest(
 ): Promise<{ readonly names: readonly string[]; readonly inherited: Topology | null }> {
   if (options.dryRun !== true) findComposeEarly(hostConfig())
   const names = stated.length > 0 || options.all === true ? stated : await defaultRunbooks(options.topology)
-  return { names, inherited: await findInheritedTopology(options) }
+  const inherited = await findInheritedTopology(options)
+  await noteUnusedInputs(options.topology ?? inherited?.file, stated, inherited?.overrides)
+  return { names, inherited }
 }
 
 async function run(stated: readonly string[], options: RunOptions, command: Command): Promise<void> {

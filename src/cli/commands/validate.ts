@@ -16,6 +16,7 @@ import { activatingOption } from '#plan/runbook/implied-settings.ts'
 import { recoveryPlanFileOf } from '#plan/runbook/recovery-plan.ts'
 import { setsTopology } from '#plan/topology/topology-overrides.ts'
 import { print, printNotice, worldOption } from '../shared.ts'
+import { noteUnusedInputs } from '../target/unused-inputs.ts'
 import { topologyFileSchema } from '../topology-file-schema.ts'
 import {
   addTopologyFile,
@@ -74,6 +75,7 @@ async function validate(stated: readonly string[], options: ValidateOptions): Pr
     return print(options.schema === 'runbook' ? runbookSchema() : await topologyFileSchema())
   if (stated.length === 0 && options.topology === undefined)
     throw new EnvironmentError('specify a runbook, a folder, --topology, --workload or --schema')
+  await noteUnusedInputs(options.topology, stated)
   const results = [await validateFiles(stated, options)]
   if (stated.length === 0) results.push(await validateSavedPlan(options.topology!, options))
   for (const file of results.flatMap(({ validFiles }) => validFiles)) print(`${file} is valid`)

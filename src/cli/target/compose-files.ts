@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { findUpwards } from '#plan/runbook/project.ts'
-import { readVariables } from '#compose/load/sources.ts'
+import type { Variables } from '#compose/load/source-file.ts'
+import { ProjectVariables } from '#compose/load/variables.ts'
 import { hostConfig } from '../shared.ts'
 
 /** The names of compose files, in Compose's order of preference. */
@@ -14,12 +15,27 @@ export function findComposeFile(folder: string): string | undefined {
   return found !== undefined && existsSync(join(dirname(found), 'runbooks/runbook.schema.json')) ? undefined : found
 }
 
-/** The main file with its override, or those in `COMPOSE_FILE`. */
-export function findComposeFiles(folder: string): readonly string[] {
-  const listed = readVariables(resolve(folder, composeNames[0]!), hostConfig().environment)['COMPOSE_FILE']
-  if (listed) return listed.split(delimiter).map((path) => resolve(folder, path))
-  const main = findComposeFile(folder)
-  if (main === undefined) return []
+/** The files in the variable `COMPOSE_FILE`. */
+export function listedComposeFiles(folder: string, variables: Variables): readonly string[] {
+  const paths = variables['COMPOSE_FILE']?.split(variables['COMPOSE_PATH_SEPARATOR'] || delimiter) ?? []
+  return paths.filter(Boolean).map((path) => resolve(folder, path))
+}
+
+/** The override files beside a compose file. Compose adds the first of them if it is given no file. */
+export function defaultOverridesOf(main: string): readonly string[] {
   const overrides = composeNames.map((name) => join(dirname(main), name.replace('.', '.override.')))
-  return [main, ...overrides.filter((path) => existsSync(path)).slice(0, 1)]
+  return overrides.filter((path) => existsSync(path))
+}
+
+async function readListedFiles(folder: string): Promise<readonly string[]> {
+  const variables = new ProjectVariables(resolve(folder), hostConfig().environment)
+  return listedComposeFiles(folder, await variables.read(['COMPOSE_FILE']))
+}
+
+/** The main file with its override, or those in `COMPOSE_FILE`. @throws RunbookInvalid */
+export async function findComposeFiles(folder: string): Promise<readonly string[]> {
+  const listed = await readListedFiles(folder)
+  if (listed.length > 0) return listed
+  const main = findComposeFile(folder)
+  return main === undefined ? [] : [main, ...defaultOverridesOf(main).slice(0, 1)]
 }

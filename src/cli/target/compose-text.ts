@@ -7,19 +7,17 @@ import { EnvironmentError } from '#util/errors.ts'
 import { redactor } from '#util/secrets.ts'
 import type { ComposeFile } from '#schema/world/compose-file.ts'
 import { escapeDollars } from '#util/json-strings.ts'
-import { imagesOf } from '#world/registry.ts'
 import { type DockerTools, prepareDeployment } from '#world/prepare.ts'
-import { buildImages } from '#world/images/build-images.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { hostConfig, printNotice } from '../shared.ts'
 
-/** The compose file of a topology, without passwords. It needs Docker only if the stack has its own images. */
+/** The compose file of a topology, without passwords. It needs Docker only to inspect a stack's own images. */
 export async function composeText(topology: Topology): Promise<string> {
   if (topology.hosts !== undefined)
     throw new EnvironmentError(`one compose file cannot span several hosts; remove "hosts", or use ${firedrill} up`)
   if (topology.disks !== undefined)
     throw new EnvironmentError(`a Compose file cannot create real disks; remove "disks", or use ${firedrill} up`)
-  const stack = await prepareDeployment(topology, () => connect(topology))
+  const stack = await prepareDeployment(topology, connect)
   const file = worldComposeFile(topology, { ...stack, secrets: [] }, defaultAllocation(stack.networkCount))
   const redact = redactor(stack.secrets.flatMap((secret) => [secret, escapeDollars(secret)]))
   const json = JSON.stringify(file, (key, value: unknown) => {
@@ -32,10 +30,8 @@ export async function composeText(topology: Topology): Promise<string> {
   return composeYaml(JSON.parse(json) as ComposeFile)
 }
 
-async function connect(topology: Topology): Promise<DockerTools> {
+async function connect(): Promise<DockerTools> {
   const config = hostConfig()
   const [engine, compose] = [await requireEngine(config), await ensureCompose(config, printNotice)]
-  // The stack's images may be based on firedrill's.
-  await buildImages(engine, config, imagesOf(topology))
-  return { engine, config, compose, signal: AbortSignal.any([]) }
+  return { engine, config, compose, signal: AbortSignal.any([]), isPreview: true }
 }

@@ -133,7 +133,7 @@ test("says that a build starts from another service's existing image", async (co
 
 test('follows the pull policy "never"', async (context) => {
   const forbidden = printingServices({ db2: { image: 'absent', pull_policy: 'never' } })
-  await assert.rejects(listCalls(context, forbidden), /compose.yml:4.*pull_policy is "never"/)
+  await assert.rejects(listCalls(context, forbidden), /compose.yml:1:.*db2.*pull_policy is "never"/)
 })
 
 test('reports a failed build at the service that Compose names', async (context) => {

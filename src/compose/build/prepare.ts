@@ -4,12 +4,15 @@ import { dirname, join } from 'node:path'
 import { remoteHostsOf } from '#schema/topology/hosts.ts'
 import { defaultAllocation } from '#world/docker/testbed.ts'
 import type { PrepareContext, PreparedStack } from '#world/deployment.ts'
+import { firedrill } from '#world/host/checkout.ts'
+import { printNotice } from '#world/host/progress.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import { copiesOn, foldersOnDisks, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
 import { listComposeActions } from './compose-actions.ts'
 import type { Definition } from '../load/definition.ts'
 import { refuseSharing } from '../load/several-hosts.ts'
 import { type Images, obtainImages } from './images.ts'
+import { findCurrentImages, uninspectedImages } from './preview-images.ts'
 import { resetSupportOf } from '../snapshots/support.ts'
 import { startStack } from '../start/startup.ts'
 import { originsOf } from '../load/steering.ts'
@@ -31,6 +34,23 @@ function driverVersions({ file, settings: { workload } }: Definition): readonly 
 function fixedWorkloadOf({ topology, settings, clients }: Definition): unknown {
   if (!hasHttpWorkload(topology)) return [settings.workload, clients]
   return [originsOf(topology), Object.values(clients).map(({ members, stores }) => [members, stores])]
+}
+
+async function resolveImages(
+  definition: Definition,
+  context: PrepareContext,
+  projectOf: (images: Images) => Promise<ComposeProject>,
+): Promise<{ readonly images: Images; readonly project: ComposeProject }> {
+  const { services, project } = definition.outline
+  // Search the build arguments too, because one of them may name a base image.
+  const references = stringsIn([...services.values()].map(({ image, build }) => [image, build?.['args']]))
+  if (!context.isPreview) await context.buildBundledImages(references.map(({ text }) => text))
+  const images = await (context.isPreview ? findCurrentImages : obtainImages)(definition, context)
+  if (images !== undefined) return { images, project: await projectOf(images) }
+  printNotice(
+    `note: an image is missing or outdated, so this file lacks the settings that depend on the images, such as their volumes. "${firedrill} up" builds and pulls them.`,
+  )
+  return { images: uninspectedImages(definition), project }
 }
 
 /**
@@ -57,13 +77,7 @@ export async function prepareStack(
     const root = supportsSubpath(version, context.composeVersion) ? null : dataFolder
     return { host, root, mounts: copiesOn(host, definition.topology, mounts, isHubRemote) }
   })
-  // Search the build arguments too, because one of them may name a base image.
-  const references = stringsIn(
-    [...definition.outline.services.values()].map(({ image, build }) => [image, build?.['args']]),
-  )
-  await context.buildBundledImages(references.map(({ text }) => text))
-  const images = await obtainImages(definition, context)
-  const project = await projectOf(images)
+  const { images, project } = await resolveImages(definition, context, projectOf)
   // A service may mount the whole project. Exclude the topology file, so that editing it does not outdate the world.
   const topologyPath = realpathSync(definition.file.path)
   const versions = mountedFileVersions(

@@ -19,7 +19,6 @@ import { commandLine, isShard, recognize } from '../load/recognize.ts'
 import { checkComment } from '../search/edit-topology.ts'
 import { findSourceSecrets } from '../load/secrets.ts'
 import { displayPath, type Variables } from '../load/source-file.ts'
-import { readVariables } from '../load/sources.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { type Candidate, type Group, listCandidates, namesOf, portsOf, stemOf, textOf, uses } from './candidates.ts'
 import { type DraftedDependency, findDependencies, standardPortOf } from './dependencies.ts'
@@ -395,12 +394,11 @@ export function draftTopology(
   { compose, environment }: DraftOptions,
 ): Plan & { readonly text: string } {
   const { path } = outline.files[0]!
-  const inherited = readVariables(path, environment)
-  const redact = redactor([...findSourceSecrets(outline, inherited), ...findSecrets(outline.project)])
+  const redact = redactor([...findSourceSecrets(outline, outline.values), ...findSecrets(outline.project)])
   const omitted = findOmissions(listCandidates(outline))
   const kept = withoutOmitted(outline, omitted)
   const all = listCandidates(kept)
-  const variables = { ...inherited, ...serviceVariables(kept), ...environment }
+  const variables = { ...outline.values, ...serviceVariables(kept), ...environment }
   const plan = choosePlan({ all, variables, redact }, displayPath(path))
   const warnings = [...plan.warnings, ...warnAboutDockerHost(all)]
   const unset = entry('environment', {

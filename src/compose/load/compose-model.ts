@@ -120,7 +120,7 @@ export function writableSourcesOf({ volumes }: ComposeService): readonly string[
 }
 
 /** The container's side of its published and exposed ports. */
-export function statedPorts(service: ComposeService): readonly number[] {
+export function statedPorts(service: Readonly<Record<string, unknown>>): readonly number[] {
   const stated = [service['ports'] ?? [], service['expose'] ?? []].flat() as (string | number | { target: number })[]
   return stated.map((port) =>
     typeof port === 'object' ? port.target : Number.parseInt(String(port).split(':').at(-1)!),

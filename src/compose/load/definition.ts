@@ -20,6 +20,7 @@ import { RunbookInvalid } from '#plan/files/problems.ts'
 import { bindGrantedFiles, type Mounts, planMounts } from '../build/bind-mounts.ts'
 import { describeUnbuiltImages, findBuild } from './builders.ts'
 import { resolveClocks } from '../faults/clocks.ts'
+import { withHiddenValues } from './env-errors.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { checkAllowed } from './external-hosts.ts'
 import { otherNames } from './compose-model.ts'
@@ -27,16 +28,16 @@ import { builtInPlaceholders } from './http-workload.ts'
 import { withLifecycle } from './lifecycle.ts'
 import { addMountedSecrets } from './mounted-secrets.ts'
 import { checkOmitted, withoutOmitted } from './omit.ts'
-import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } from './outline.ts'
+import { type Outline, readOutline, refuseUnsetVariables, serviceVariables, writtenText } from './outline.ts'
 import { findUnsafeSettings } from './permissions.ts'
 import { placeInstances } from './placement.ts'
 import { recognize } from './recognize.ts'
 import { findStackSecrets, publicWordsOf } from './secrets.ts'
-import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
-import { readVariables } from './sources.ts'
+import { displayPath, interpolate, referencesIn, reject, type Variables } from './source-file.ts'
 import { steeringObstacles } from './steering.ts'
 import { activeSettingsOf, isCommand, topologySchema, type TopologySettings } from './topology-schema.ts'
 import type { ComposeTopology, Instance } from '../topology.ts'
+import { ProjectVariables } from './variables.ts'
 import { resolveWorkload } from './workload.ts'
 import { adminPasswordVariable, deriveAdminPassword, setAdminPassword } from './administrator.ts'
 import { findApps } from './apps.ts'
@@ -87,7 +88,9 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
 
   const usedInEnvironment: Record<string, string> = {}
   const used: Record<string, string> = {}
-  const inherited = readVariables(compose[0] ?? '', environment)
+  const inherited = await new ProjectVariables(dirname(compose[0]!), environment).read(
+    Object.values(stated.environment).flatMap(referencesIn),
+  )
   const own = expandVariables(file, { environment: stated.environment }, inherited, usedInEnvironment)
   const explicit = { ...environment, ...own.environment }
   const { workload, setup, primary, dependencies } = stated
@@ -96,20 +99,22 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
   const outline = withoutOmitted(complete, stated.omit)
   refuseUnsetVariables(outline)
   const provided = { [adminPasswordVariable]: deriveAdminPassword(outline) }
-  // The values in the services' environments override those from .env, because Compose itself has parsed them.
   const variables = {
     ...provided,
-    ...inherited,
+    ...outline.values,
     ...serviceVariables(outline),
     ...explicit,
-    PWD: inherited['PWD'],
+    PWD: outline.values['PWD'],
   }
   const expanded = expandVariables(file, { workload, setup, primary, dependencies }, variables, used)
   const settings = { ...stated, compose, ...own, ...expanded }
   if (used[adminPasswordVariable] !== undefined) setAdminPassword(outline, used[adminPasswordVariable])
   const referenced = [...outline.variables, ...Object.keys(used)]
-  const externalNames = [...referenced.filter((name) => !(name in own.environment)), ...Object.keys(usedInEnvironment)]
-  const external = Object.fromEntries(externalNames.map((name) => [name, inherited[name]]))
+  const externalNames = referenced.filter((name) => !(name in own.environment))
+  const external = {
+    ...Object.fromEntries(externalNames.map((name) => [name, outline.values[name]])),
+    ...Object.fromEntries(Object.keys(usedInEnvironment).map((name) => [name, inherited[name]])),
+  }
   const byOrigin = findStackSecrets({ file, settings, outline, external })
   const statedSecrets = [...new Set([...byOrigin, ...findSecrets([usedInEnvironment, used])])]
   checkOverrides(file, referenced, statedSecrets)
@@ -122,8 +127,10 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
   const stack = { settings, outline }
   const secrets = withPublicNames(addMountedSecrets(statedSecrets, stack, mounts), publicWordsOf(stack))
   const layout = layoutOf(file, settings)
+  const fromEnvFiles = Object.entries(used).flatMap(([name, value]) => (name in explicit ? [] : value))
+  const expandedFile = withHiddenValues(file, fromEnvFiles, writtenText(outline) + JSON.stringify(file.data))
   const { clients, setupRequests, ...resolved } = resolveWorkload({
-    file,
+    file: expandedFile,
     settings,
     outline,
     layout,
@@ -137,7 +144,7 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
       `a cluster needs this key, because its members (${members.join(', ')}) would all fail together. List the services of each region.`,
     )
   checkAccepted(file, settings, resolved.instances)
-  checkSetupServices(file, settings, resolved.instances)
+  checkSetupServices(expandedFile, settings, resolved.instances)
   const unbuiltImages = describeUnbuiltImages(outline)
   const topology = {
     stack: 'compose',
@@ -288,7 +295,7 @@ function refuseOpenValues(file: SourceFile): void {
 }
 
 export function parseSettings<Settings>(file: SourceFile, schema: z.ZodType<Settings>): Settings {
-  const parsed = schema.safeParse(file.data)
+  const parsed = schema.safeParse(file.dataFor(schema))
   if (parsed.success) return parsed.data
   const problems = file.schemaProblems(schema).map((problem): Problem => {
     const mayQuotePassword =

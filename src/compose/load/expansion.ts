@@ -1,21 +1,27 @@
 // Bounds the text that variables expand to, before firedrill or Docker Compose expands them.
 import { readFileSync, statSync } from 'node:fs'
+import { decodeText } from '#plan/files/decode-text.ts'
 import { RunbookInvalid } from '#plan/files/problems.ts'
 import { expansionLimit, maxExpandedLength } from '#schema/values.ts'
-import { displayPath, type Variables } from './source-file.ts'
+import { displayPath, referencesIn, type Variables } from './source-file.ts'
 
 /**
- * Returns an empty text for anything but a readable file, because Compose itself reports missing files. @returns null
- * if the file is too large
+ * Returns no bytes for anything but a readable file, because Compose itself reports missing files.
+ * @returns null if the file is too large
  */
-export function readOptionalFile(path: string): string | null {
+function readOptionalBytes(path: string): Buffer | null {
   try {
     const stats = statSync(path)
     if (stats.size > maxExpandedLength) return null
-    return stats.isFile() ? readFileSync(path, 'utf8') : ''
+    return stats.isFile() ? readFileSync(path) : Buffer.alloc(0)
   } catch {
-    return ''
+    return Buffer.alloc(0)
   }
+}
+
+/** Reads a file that belongs to a service, and may have any encoding. @returns null if the file is too large */
+export function readOptionalFile(path: string): string | null {
+  return readOptionalBytes(path)?.toString() ?? null
 }
 
 /** Adds up the size of the expanded texts. Every method throws RunbookInvalid once the total exceeds the limit. */
@@ -25,8 +31,8 @@ export class ExpansionBudget {
   #total = 0
   /** The variables that the texts refer to. */
   readonly references = new Set<string>()
-  /** The texts of the env files that were read. */
-  readonly envFiles = new Set<string>()
+  /** The texts of the env files that were read, by path. */
+  readonly envFiles = new Map<string, string>()
 
   constructor(variables: Variables = {}) {
     this.#lengths = new Map(Object.entries(variables).map(([name, value = '']) => [name, value.length]))
@@ -43,7 +49,7 @@ export class ExpansionBudget {
   /** @returns an upper bound on the expanded length */
   addText(path: string, text: string, lengths = this.#lengths): number {
     let { length } = text
-    for (const [, name = ''] of text.matchAll(/\$\$|\$\{?(\w+)/g)) {
+    for (const name of referencesIn(text)) {
       this.references.add(name)
       length += Math.max(lengths.get(name) ?? 0, this.#lengths.get(name) ?? 0)
     }
@@ -56,14 +62,15 @@ export class ExpansionBudget {
    * @param lengths receives the lengths of the file's variables. By default they are global, as those of `.env` are.
    */
   readEnvFile(path: string, lengths = this.#lengths): string {
-    const text = readOptionalFile(path)
-    if (text === null) this.add(path, Number.POSITIVE_INFINITY)
+    const bytes = readOptionalBytes(path)
+    if (bytes === null) this.add(path, Number.POSITIVE_INFINITY)
+    const text = decodeText(bytes ?? Buffer.alloc(0), displayPath(path))
     let name = ''
-    for (const [index, line] of (text ?? '').split('\n').entries()) {
+    for (const [index, line] of text.split('\n').entries()) {
       name = /^\s*(?:export\s+)?(\w+)\s*[=:]/.exec(line)?.[1] ?? name
       lengths.set(name, this.addText(`${path}:${index + 1}`, `${line}\n`, lengths) + (lengths.get(name) ?? 0))
     }
-    this.envFiles.add(text ?? '')
-    return text ?? ''
+    this.envFiles.set(path, text)
+    return text
   }
 }

@@ -1,18 +1,15 @@
 // Has Docker Compose resolve the user's files: overrides, `include`, `extends`, `env_file` and variables.
-import { mkdtempDisposable, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { basename, dirname, join } from 'node:path'
-import { parseDocument, visit } from 'yaml'
-import { composeCli } from '#world/docker/compose.ts'
-import { lastLines, type ProcessResult } from '#util/child-process.ts'
-import { EnvironmentError } from '#util/errors.ts'
-import { mapStrings, stringsIn } from '#util/json-strings.ts'
+import { basename, dirname } from 'node:path'
+import { stringsIn } from '#util/json-strings.ts'
 import { redactor } from '#util/secrets.ts'
-import { type ComposeProject, composeProject, type ComposeService, replicaCount } from './compose-model.ts'
+import { type ConfigResult, readConfig } from './compose-config.ts'
+import { type ComposeProject, type ComposeService, replicaCount } from './compose-model.ts'
+import { reasonWithoutValues, refuseEnvFile } from './env-errors.ts'
 import { readOptionalFile } from './expansion.ts'
 import { findSourceSecrets } from './secrets.ts'
 import { reject, type Variables } from './source-file.ts'
-import { readSources, readVariables, type Sources } from './sources.ts'
+import { readSources, type Sources } from './sources.ts'
+import { ProjectVariables } from './variables.ts'
 
 export interface Outline extends Sources {
   /** With absolute paths, and only the services that `docker compose up` would start. */
@@ -21,17 +18,14 @@ export interface Outline extends Sources {
   readonly services: ReadonlyMap<string, ComposeService>
   /** The services with a `build`. Those that never start may still provide an image to the others. */
   readonly builders: ComposeProject['services']
+  /** All variables as Compose sees them: those of `.env`, overridden by the given ones. */
+  readonly values: Variables
   /** The variables from which `secrets` and `configs` take their contents. Each later Compose call needs them. */
   readonly grantedVariables: Readonly<Record<string, string>>
   /** The variables for which Compose substituted an empty text. */
   readonly unset: readonly string[]
 }
 
-/**
- * The results of Compose, by their inputs. One command loads a topology many times, and Compose 1.29 takes a second to
- * start.
- */
-const results = new Map<string, Promise<ProcessResult>>()
 const unsetVariable = /The \W*(\w+)\W* variable is not set|(?:required variable |mandatory value.*?\$\{)(\w+)/g
 
 /**
@@ -41,88 +35,90 @@ const unsetVariable = /The \W*(\w+)\W* variable is not set|(?:required variable 
  * @throws UserError
  */
 export async function readOutline(paths: readonly string[], environment: Variables): Promise<Outline> {
-  const variables = readVariables(paths[0]!, environment)
+  const variables = new ProjectVariables(dirname(paths[0]!), environment)
   const sources = await readSources(paths, variables)
-  const key = JSON.stringify([paths, sources, environment])
-  if (!results.has(key)) results.set(key, composeCli.config(paths, environment))
-  const { exitCode, stdout, stderr } = await results.get(key)!
-  const reported = new Set(stderr.matchAll(unsetVariable).map(([, warned, required]) => (warned ?? required)!))
-  const unset = [...reported].filter((name) => !isOnlyInUnusedBranches(name, sources, variables))
-  if (exitCode !== 0) {
-    results.delete(key)
-    refuseUnsetVariables({ ...sources, unset })
-    const reason = lastLines(redactor(findSourceSecrets(sources, variables))(stderr), 4)
-    reject(sources.files[0]!, [], `Docker Compose rejects the file: ${reason}`)
-  }
-  const project = parseProject(stdout)
-  // Compose 1.29 also prints the services of inactive profiles.
-  const active = (variables['COMPOSE_PROFILES'] ?? '').split(',')
+  const { config, stderr } = await resolveFiles(paths, sources, variables)
+  if (config === undefined) return refuseFiles(stderr, sources, variables)
+  const { project, hasInactiveServices } = config
+  const values = variables.with(config.values)
   const enabled = Object.entries(project.services).filter(
-    ([, { profiles }]) => profiles.length === 0 || profiles.some((profile) => active.includes(profile)),
+    ([, service]) => !hasInactiveServices || isActive(service, values),
   )
+  const granted = [...Object.values(project.secrets), ...Object.values(project.configs)]
+    .flatMap((source) => source.environment ?? [])
+    .filter((name) => values[name] !== undefined)
   const services = enabled
     .filter(([, service]) => replicaCount(service) !== 0)
     .toSorted(([left], [right]) => sources.serviceNames.indexOf(left) - sources.serviceNames.indexOf(right))
   const name = basename(dirname(paths[0]!)).toLowerCase()
   return {
     ...sources,
-    unset,
+    values,
+    unset: findUnset(stderr, sources, values),
     builders: Object.fromEntries(enabled.filter(([, { build }]) => build !== undefined)),
-    grantedVariables: await readGrantedVariables(project, paths, environment, key),
+    grantedVariables: Object.fromEntries(granted.map((variable) => [variable, values[variable]!])),
     services: new Map(services),
     project: { name, ...project, services: Object.fromEntries(services) },
   }
 }
 
-/**
- * Reads the values of the variables that `secrets` and `configs` refer to. `compose config` prints only their names,
- * and Compose parses `.env` differently from Node. So this adds a dummy service that uses them, whose values are
- * printed.
- */
-async function readGrantedVariables(
-  { secrets, configs }: ComposeProject,
+/** Asks for the project and the values of `.env` in one call if possible, and otherwise in two concurrent ones. */
+async function resolveFiles(
   paths: readonly string[],
-  environment: Variables,
-  projectKey: string,
-): Promise<Outline['grantedVariables']> {
-  const names = [...Object.values(secrets), ...Object.values(configs)].flatMap((granted) => granted.environment ?? [])
-  if (names.length === 0) return {}
-  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-'))
-  const [path, reader] = [join(folder.path, 'variables.json'), 'firedrill-variables']
-  await writeFile(path, JSON.stringify({ services: { [reader]: { image: reader, environment: [...new Set(names)] } } }))
-  const key = projectKey + reader
-  if (!results.has(key)) results.set(key, composeCli.config([...paths, path], environment))
-  const { exitCode, stdout } = await results.get(key)!
-  // Compose's message could quote a value.
-  if (exitCode !== 0) throw new EnvironmentError(`Docker Compose cannot read the variables ${names.join(', ')}`)
-  const values = Object.entries(parseProject(stdout).services[reader]?.environment ?? {})
-  return Object.fromEntries(values.flatMap(([name, value]) => (value === null ? [] : [[name, value]])))
+  sources: Sources,
+  variables: ProjectVariables,
+): Promise<ConfigResult> {
+  const { folder, environment, candidates } = variables
+  const request = { folder, paths, environment, contents: sources }
+  if (sources.toleratesOverride) return readConfig({ ...request, probed: candidates })
+  const [{ config, stderr }, values] = await Promise.all([
+    readConfig({ ...request, probed: [] }),
+    variables.read(candidates),
+  ])
+  return { config: config && { ...config, values }, stderr }
+}
+
+/** Applies the profiles as Compose 2 does. */
+function isActive({ profiles }: ComposeService, values: Variables): boolean {
+  const active = (values['COMPOSE_PROFILES'] ?? '').split(',').map((profile) => profile.trim())
+  return profiles.length === 0 || active.includes('*') || profiles.some((profile) => active.includes(profile))
+}
+
+/** The contents of the compose files, before any variable is replaced. */
+export const writtenText = ({ files }: Sources): string => JSON.stringify(files.map(({ data }) => data))
+
+/** @throws RunbookInvalid always */
+function refuseFiles(stderr: string, sources: Sources, variables: ProjectVariables): never {
+  refuseEnvFile(stderr)
+  // Compose has reported no values, so assume that none of those in `.env` is empty.
+  const assumed = variables.with(Object.fromEntries(variables.candidates.map((name) => [name, name])))
+  refuseUnsetVariables({ ...sources, unset: findUnset(stderr, sources, assumed) })
+  const redacted = redactor(findSourceSecrets(sources, variables.environment))(stderr)
+  const reason = reasonWithoutValues(redacted, sources.envFiles, writtenText(sources))
+  return reject(sources.files[0]!, [], `Docker Compose rejects the file: ${reason}`)
 }
 
 const referenceTo = (name: string): RegExp => new RegExp(`(?<!\\$)\\$\\{?${name}\\b`)
+
+function findUnset(stderr: string, sources: Sources, values: Variables): readonly string[] {
+  const reported = new Set(stderr.matchAll(unsetVariable).map(([, warned, required]) => (warned ?? required)!))
+  // Compose takes the end of an unquoted password such as pa$word for a variable.
+  const mayBePartOfValue = (name: string): boolean =>
+    sources.envFiles.some((text) => text.includes(`$${name}`)) && !referenceTo(name).test(writtenText(sources))
+  return [...reported].filter((name) => !mayBePartOfValue(name) && !isOnlyInUnusedBranches(name, sources, values))
+}
 
 /**
  * Whether a variable occurs only where its value is not used. Compose also warns about such an inner variable of
  * `${A:+${B}}` or `${A:-${B}}`.
  */
-function isOnlyInUnusedBranches(name: string, { files, envFiles }: Sources, variables: Variables): boolean {
-  const text = [...files.map(({ data }) => JSON.stringify(data)), ...envFiles].join('\n')
+function isOnlyInUnusedBranches(name: string, sources: Sources, variables: Variables): boolean {
+  const text = [writtenText(sources), ...sources.envFiles].join('\n')
   const conditional = /\$\{(\w+):?([-+])((?:[^{}]|\{[^{}]*\})*)\}/g
   const effective = text.replaceAll(conditional, (_match, condition: string, operator: string, branch: string) =>
     Boolean(variables[condition]) === (operator === '+') ? branch : '',
   )
   return referenceTo(name).test(text) && !referenceTo(name).test(effective)
-}
-
-function parseProject(output: string): ComposeProject {
-  const document = parseDocument(output)
-  // Compose 1.29 writes YAML 1.1, in which text such as 089 and 12e3 needs no quotes.
-  visit(document, {
-    Scalar(_key, node) {
-      if (/^(0\d+|\d+e\d+|0o\d+)$/i.test(node.source ?? '')) node.value = node.source
-    },
-  })
-  return composeProject.parse(mapStrings(document.toJS({ maxAliasCount: -1 }), (text) => text.split('$$').join('$')))
 }
 
 /** @throws RunbookInvalid at the first use of an unset variable */

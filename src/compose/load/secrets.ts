@@ -14,7 +14,7 @@ import { findWorkloadSecrets } from '#util/workload-secrets.ts'
 import type { SourceFile } from '#plan/files/source-file.ts'
 import { type ComposeProject, otherNames } from './compose-model.ts'
 import { entriesOf, findFileSecrets } from './file-secrets.ts'
-import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
+import { displayPath, interpolate, reject, type Variables, withBraces } from './source-file.ts'
 import type { Sources } from './sources.ts'
 import { certificate } from './tls-files.ts'
 import { isCommand, type TopologySettings } from './topology-schema.ts'
@@ -43,6 +43,7 @@ export function findSourceSecrets(sources: Sources, variables: Variables): reado
   const stated = sources.environments
     .flatMap((block) => Object.entries(block))
     .filter(([name]) => isSensitiveName(name))
+    .map(([name, value]): Variable => [name, value && interpolate(withBraces(value), variables)])
   const referenced = sources.variables.map((name): Variable => [name, variables[name]])
   const secrets = [
     ...findSecrets(sources.files.map(({ data }) => data)),

@@ -14,7 +14,7 @@ export function reject(file: SourceFile, path: Path, message: string): never {
 }
 
 /**
- * Replaces `${NAME}` and `${NAME:-default}`, as in a compose file. `$$` is a literal dollar sign.
+ * Replaces `${NAME}`, `${NAME:-default}` and `${NAME-default}`, as in a compose file. `$$` is a literal dollar sign.
  * @param valueOf returns the replacement, given the variable's value or default, which is undefined if it has neither
  */
 export function interpolate(
@@ -23,10 +23,19 @@ export function interpolate(
   valueOf: (value: string | undefined, name: string, offset: number) => string = (value) => value ?? '',
 ): string {
   return text.replaceAll(
-    /\$\$|\$\{(\w+)(?::?-([^}]*)|:?\?[^}]*)?\}/g,
-    (_match, name: string | undefined, fallback: string | undefined, offset: number) =>
-      name === undefined ? '$' : valueOf(variables[name] || (fallback ?? variables[name]), name, offset),
+    /\$\$|\$\{(\w+)(?:(:?)-([^}]*)|:?\?[^}]*)?\}/g,
+    (_match, name: string | undefined, colon: string | undefined, fallback: string | undefined, offset: number) => {
+      if (name === undefined) return '$'
+      const value = variables[name]
+      const usesFallback = value === undefined || (value === '' && colon === ':')
+      return valueOf(usesFallback ? fallback : value, name, offset)
+    },
   )
+}
+
+/** The names of the variables that a text refers to, as `$NAME` or `${NAME}`. */
+export function referencesIn(text: string): readonly string[] {
+  return [...text.matchAll(/\$\$|\$\{?(\w+)/g)].flatMap(([, name]) => name ?? [])
 }
 
 /** Rewrites `$NAME` as `${NAME}`. */

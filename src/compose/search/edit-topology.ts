@@ -33,6 +33,10 @@ function insert(text: string, mapping: ParsedNode, yaml: string): string {
     const items = yaml.split('\n').flatMap((line) => (line.startsWith('  ') ? line.slice(2) : []))
     return addLines(items, existing.range[0], endOf(existing))
   }
+  const lastItem = isSeq(existing) ? existing.items.at(-1) : undefined
+  // Writing the existing items again would change a number such as 1.10.
+  if (lastItem !== undefined)
+    return `${text.slice(0, endOf(lastItem))}, ${[value].flat().map(toFlow).join(', ')}${text.slice(endOf(lastItem))}`
   if (existing)
     return text.slice(0, existing.range[0]) + toFlow(combine(existing.toJSON(), value)) + text.slice(endOf(existing))
   const last = mapping.items.findLast(({ key }) => !isScalar(key) || key.value !== 'drills')!

@@ -85,7 +85,7 @@ test('an addition keeps the text of the topology', () => {
 test('steps are appended to an existing setup', () => {
   const added = 'setup:\n  - post: a\n    json: {}'
   assert.equal(withAddition('setup:\n- in: x # why\nb: 1', added), 'setup:\n- in: x # why\n- post: a\n  json: {}\nb: 1')
-  assert.equal(withAddition('setup: [{ in: x }]', added), 'setup: [ { in: x }, { post: a, json: {} } ]')
+  assert.equal(withAddition('setup: [{ in: 1.10 }]', added), 'setup: [{ in: 1.10 }, { post: a, json: {} }]')
 })
 
 test('an installer and missing tables are recognized, but not a page or a log that mentions them', () => {

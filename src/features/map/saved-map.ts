@@ -31,7 +31,7 @@ const header = ` "firedrill map" fails if a dependency is new, or if a cell gets
 export async function readSavedMap(path: string): Promise<SavedMap | undefined> {
   if (!existsSync(path)) return undefined
   const file = await readSourceFile(displayPath(path))
-  const { data } = savedMap.safeParse(file.data)
+  const { data } = savedMap.safeParse(file.dataFor(savedMap))
   if (data === undefined)
     throw new RunbookInvalid(file.schemaProblems(savedMap).map((problem) => file.describe(problem)))
   return data

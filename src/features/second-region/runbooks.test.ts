@@ -48,7 +48,7 @@ const mistakes: readonly (readonly [line: string, settings: object, message: Reg
   ['validate', inRegion({ replicate: ['redis'] }), /replicate\[0\]: there is no service redis/],
   ['validate', { accept: { parts: ['redis'] } }, /accept.parts\[0\]: there is no service redis/],
   ['validate', inRegion({ delay: 'far' }), /delay: expected .*, found "far"/],
-  ['validate', inRegion({ delay: 40 }), /delay: expected a duration such as .*, found 40/],
+  ['validate', inRegion({ delay: 40 }), /delay: expected a duration such as .*, found "40"/],
   ['validate', inRegion({ interval: '1h' }), /interval: .* To rehearse a less frequent backup, remove this key/],
   ['validate', inRegion({ copy: [{ app: '/tmp' }] }), /such as app:.*remove the space/],
   ['validate', inRegion({ copy: 'app:/tmp' }), /expected a list, found "app:.tmp" .*in brackets/],

@@ -10,6 +10,7 @@ import { formatLocation, sortByLocation } from './locations.ts'
 import type { Problem } from '#schema/problem.ts'
 import { formatProblem, RunbookInvalid } from './problems.ts'
 import { readText, readYaml, toPlain, type YamlKind } from './read-yaml.ts'
+import { chooseReadings, otherReadingOf } from './scalars.ts'
 
 export interface OptionFile extends YamlKind {
   readonly option: string
@@ -53,7 +54,9 @@ export function parseAndValidate(
 ): unknown {
   const lineCounter = new LineCounter()
   const document = readYaml(file, text, lineCounter, kind)
-  const stated = toPlain(document, file, kind)
+  const stated = chooseReadings(toPlain(document, file, kind), otherReadingOf(document.contents), (data) =>
+    problemsIn(data).map(({ path }) => path),
+  )
   const problems = problemsIn(stated)
   if (problems.length === 0) return stated
   throw new RunbookInvalid(

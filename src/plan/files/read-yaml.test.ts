@@ -159,7 +159,7 @@ const withParameter = (length: number): string => `parameters: { p: ${'x'.repeat
 const expanding: Record<string, readonly [string, RegExp]> = {
   'a parameter in one value': [`${withParameter(100_000)}x: ${'${p}'.repeat(6000)}`, /parameters expand/],
   'a parameter in many values': [`${withParameter(2000)}x: [${"'${p}',".repeat(6000)}]`, /parameters expand/],
-  'aliases of a parameter': [`${withParameter(100_000)}x: [&a '\${p}', ${'*a, '.repeat(90)}]`, /aliases expand/],
+  'aliases of a parameter': [`${withParameter(100_000)}x: [&a '\${p}', ${'*a, '.repeat(90)}]`, /parameters expand/],
   'aliases of empty lists': [`${good}x:\n${bomb.replace('[1, 1]', '[]')}`, /aliases expand/],
 }
 for (const [label, [text, message]] of Object.entries(expanding))

@@ -13,7 +13,6 @@ import {
   isScalar,
   type LineCounter,
   type Node,
-  parse,
   parseDocument,
   visit,
   type YAMLMap,
@@ -22,7 +21,10 @@ import {
 } from 'yaml'
 import { toPrintable } from '#schema/names.ts'
 import { expansionLimit, maxExpandedLength } from '#schema/values.ts'
+import { decodeText } from './decode-text.ts'
+import { expandTree, isMergeKey } from './expand-tree.ts'
 import { RunbookInvalid } from './problems.ts'
+import { textOf } from './scalars.ts'
 
 const tooDeep = 'the YAML is nested too deeply'
 const maxFileBytes = 256 * 1024
@@ -44,8 +46,12 @@ const runbookKind: YamlKind = { label: 'a runbook', maxAliases: 100, allowsCusto
 /** Maximum syntax tree depth. Each nested mapping counts twice: once for the mapping and once for its entry. */
 const maxDepth = 100
 
-/** @throws RunbookInvalid if the file is unreadable or too large */
+/** @throws RunbookInvalid if the file is unreadable, too large, or not UTF-8 */
 export async function readText(file: string, { label } = runbookKind): Promise<string> {
+  return decodeText(await readBytes(file, label), file)
+}
+
+async function readBytes(file: string, label: string): Promise<Buffer> {
   const shown = toPrintable(file)
   try {
     // Without O_NONBLOCK, opening a pipe that has no writer would block forever.
@@ -56,7 +62,7 @@ export async function readText(file: string, { label } = runbookKind): Promise<s
     // Read in chunks, because pipes and devices do not report a size.
     while (length <= maxFileBytes) {
       const chunk = await readSome(handle, isPipe && length === 0)
-      if (chunk.length === 0) return Buffer.concat(chunks).toString('utf8')
+      if (chunk.length === 0) return Buffer.concat(chunks)
       chunks.push(chunk)
       length += chunk.length
     }
@@ -126,11 +132,11 @@ function expandedLength(node: unknown, anchors: Map<string, { length: number }>)
   return total.length
 }
 
-/** The index of the first control character or invalid UTF-8 sequence; -1 if there is none. */
+/** The index of the first control character; -1 if there is none. */
 function unreadableAt(text: string): number {
   return text.split('').findIndex((character) => {
     const code = character.charCodeAt(0)
-    return (code < 0x20 && !'\t\n\r'.includes(character)) || code === 0x7f || code === 0xfffd
+    return (code < 0x20 && !'\t\n\r'.includes(character)) || code === 0x7f
   })
 }
 
@@ -201,8 +207,31 @@ function refuseBarePlaceholders(document: Document, text: string, refuse: Refuse
 
 type Refuse = (offset: number, message: string) => never
 
-/** @throws RunbookInvalid if the text is not valid YAML or exceeds the limits of `kind` */
-export function readYaml(file: string, text: string, lineCounter: LineCounter, kind = runbookKind): Document {
+/** A space that YAML does not treat as one, in the indentation, after a dash or after a key. */
+const noBreakSpace = /(?<=^(?:[ \t]{0,200}-?|[ \t]{0,200}[\w.-]{1,200}:))[\u00A0\u2007\u202F]/m
+
+/** Refuses the no-break spaces that come with text from a web page. They are valid in a value, but not around it. */
+function refuseNoBreakSpaces(document: Document, text: string, refuse: Refuse): void {
+  if (!/[\u00A0\u2007\u202F]/.test(text)) return
+  visit(document, {
+    Scalar(key, { type, range }) {
+      const [start = 0, end = 0] = range ?? []
+      const followsKey = key === 'value' && /\S/.test(text.slice(text.lastIndexOf('\n', start) + 1, start))
+      const index = type === 'PLAIN' ? text.slice(start, end).search(noBreakSpace) : -1
+      const isInFirstLine = !text.slice(start, start + index).includes('\n')
+      if (index >= 0 && !(followsKey && isInFirstLine))
+        refuse(start + index, 'this is a no-break space, which YAML reads as text. Replace it with an ordinary space.')
+    },
+  })
+}
+
+/**
+ * The reader of all YAML that users write. The result has no aliases and no merge keys.
+ * @throws RunbookInvalid if the text is not valid YAML or exceeds the limits of `kind`
+ */
+export function readYaml(file: string, source: string, lineCounter: LineCounter, kind = runbookKind): Document {
+  // YAML allows a lone carriage return as a line break, but the library does not.
+  const text = source.replaceAll(/\r(?!\n)/g, '\n')
   const refuse: Refuse = (offset, message) => {
     const { line, col } = lineCounter.linePos(offset)
     throw new RunbookInvalid([`${file}:${Math.max(line, 1)}:${Math.max(col, 1)}: ${message}`])
@@ -212,7 +241,7 @@ export function readYaml(file: string, text: string, lineCounter: LineCounter, k
   if (junkAt >= 0) {
     const before = text.slice(0, junkAt).split('\n')
     const code = text.charCodeAt(junkAt)
-    const found = code === 0xfffd ? 'invalid bytes' : `the character 0x${code.toString(16).padStart(2, '0')}`
+    const found = `the character 0x${code.toString(16).padStart(2, '0')}`
     throw new RunbookInvalid([
       `${file}:${before.length}:${(before.at(-1)?.length ?? 0) + 1}: expected text in UTF-8, found ${found}`,
     ])
@@ -225,6 +254,7 @@ export function readYaml(file: string, text: string, lineCounter: LineCounter, k
     if (!(error instanceof RangeError)) throw error
     return refuse(0, tooDeep)
   }
+  refuseNoBreakSpaces(document, text, refuse)
   // Report only the first error, which usually causes the others. Warnings indicate unknown tags.
   const wrong = [...document.errors, ...(kind.allowsCustomTags ? [] : document.warnings)]
   const [broken] = wrong.toSorted((left, right) => left.pos[0] - right.pos[0])
@@ -239,27 +269,10 @@ export function readYaml(file: string, text: string, lineCounter: LineCounter, k
   if (broken !== undefined) return refuse(causeOf(broken, document, text), `invalid YAML: ${explain(broken, text)}`)
   checkStructure(document, refuse, kind)
   refuseBarePlaceholders(document, text, refuse)
-  // Detect excessive alias expansion before any caller converts part of the document.
+  // Detect excessive alias expansion before the aliases are copied.
   toPlain(document, file, kind)
+  document.contents = expandTree(document.contents, (node, message) => refuse(startOf(node), message))
   return document
-}
-
-/**
- * Parses the value of a command-line option as YAML, suppressing the library's warnings.
- * @throws YAMLParseError
- */
-export function parseValue(text: string): unknown {
-  return parse(text, { logLevel: 'error' })
-}
-
-/** Parses a value as YAML, but keeps invalid YAML (`>= 99%`) and blank input (an unset shell variable) as text. */
-export function parseValueOrText(text: string): unknown {
-  if (text.trim() === '') return text
-  try {
-    return parseValue(text)
-  } catch {
-    return text
-  }
 }
 
 /** Checks depth, aliases and keys in one pass. The library's `resolve` would traverse the document for each alias. */
@@ -287,13 +300,13 @@ function refuseAlias(alias: Alias, anchored: Node | undefined, ancestors: readon
 }
 
 function refuseKeys(map: YAMLMap, refuse: Refuse): void {
-  const seen = new Set<unknown>()
+  const seen = new Set<string>()
   for (const { key } of map.items) {
     if (!isScalar(key) && !isAlias(key)) refuse(startOf(key), 'expected text as a key, found a list or a mapping')
-    if (!isScalar(key)) continue
+    if (!isScalar(key) || isMergeKey(key)) continue
     // zod would silently drop this key.
     if (key.value === '__proto__') refuse(startOf(key), 'the key __proto__ is not allowed')
-    if (seen.has(key.value)) refuse(startOf(key), `duplicate key ${JSON.stringify(key.value)}`)
-    seen.add(key.value)
+    if (seen.has(textOf(key))) refuse(startOf(key), `duplicate key ${JSON.stringify(textOf(key))}`)
+    seen.add(textOf(key))
   }
 }

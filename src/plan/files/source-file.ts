@@ -1,15 +1,15 @@
 // Reads a stack's compose and topology files. It keeps the origin of each value, so that an error can name the file and
 // the line, or the `--set` option.
 import { resolve } from 'node:path'
-import { LineCounter, parse } from 'yaml'
+import { LineCounter } from 'yaml'
 import type { z } from 'zod'
 import type { TopologySettings } from '#schema/topology/topology.ts'
-import { messageOf } from '#util/errors.ts'
 import type { Problem, SchemaProblem } from '#schema/problem.ts'
 import { applyOverride, effectiveOverrides, parseOverride } from '../topology/topology-overrides.ts'
 import { formatLocation, offsetOf } from './locations.ts'
-import { formatProblem, problemsOf, RunbookInvalid } from './problems.ts'
-import { readText, readYaml, type YamlKind } from './read-yaml.ts'
+import { formatProblem, problemsOf } from './problems.ts'
+import { readText, readYaml, toPlain, type YamlKind } from './read-yaml.ts'
+import { checkWith, chooseReadings, otherReadingOf } from './scalars.ts'
 
 interface Override {
   readonly path: readonly string[]
@@ -26,6 +26,8 @@ export interface SourceFile {
   readonly overrides: readonly Override[]
   /** The value for `Topology.overrides`. */
   readonly effectiveOverrides: readonly string[]
+  /** The `data` in which each scalar with two readings, such as 16.10, has the one that the schema wants. */
+  dataFor(schema: z.ZodType): unknown
   schemaProblems(schema: z.ZodType): readonly SchemaProblem[]
   /** The comment lines directly above a key, joined. */
   commentAbove(path: Problem['path']): string
@@ -50,19 +52,24 @@ export async function readSourceFile(file: string, options: readonly string[] = 
     if (problem.path.length > 0 && overrides.some(isCause)) return `--set ${formatProblem(problem)}`
     return `${formatLocation(file, document, lines, problem)}: ${formatProblem(problem)}`
   }
-  let data: unknown
-  try {
-    data = parse(text, { merge: true, maxAliasCount: kind.maxAliases, logLevel: 'error' })
-  } catch (error) {
-    throw new RunbookInvalid([describe({ path: [], message: `invalid YAML: ${messageOf(error)}` })])
+  let data = toPlain(document, file, kind)
+  let otherReading = otherReadingOf(document.contents)
+  for (const option of options) {
+    data = applyOverride({ ...(data as object) }, option)
+    otherReading = applyOverride({ ...(otherReading as object) }, option, otherReadingOf)
   }
-  for (const option of options) data = applyOverride({ ...(data as object) }, option)
   return {
     path: resolve(file),
     data,
     overrides,
     effectiveOverrides: effectiveOverrides(options),
-    schemaProblems: (schema) => problemsOf(schema, data),
+    // A caller may copy this object with other data.
+    dataFor(this: SourceFile, schema) {
+      return chooseReadings(this.data, otherReading, checkWith(schema))
+    },
+    schemaProblems(this: SourceFile, schema) {
+      return problemsOf(schema, this.dataFor(schema))
+    },
     commentAbove(path) {
       const above = text
         .slice(0, offsetOf(document, { path, atKey: true }))

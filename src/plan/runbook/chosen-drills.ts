@@ -47,6 +47,9 @@ export const drillsSetting = z
   .optional()
   .describe('The built-in runbooks that `firedrill run` runs, each with its parameters, objectives, load and cases.')
 
+/** A parameter is applied like `--set`, so it needs its text. */
+const parametersAsText = z.object({ drills: z.record(z.string(), z.object(drillKeys).catchall(z.string())) })
+
 type StatedDrill = Readonly<{ runbook?: string; cases?: readonly string[] }>
 
 export interface ChosenDrill {
@@ -83,10 +86,10 @@ export function isOneRegionApp(topology: SourceFile | undefined): boolean {
  */
 export async function readChosenDrills(topologyFile: string | undefined): Promise<readonly ChosenDrill[]> {
   const file = await readTopologyFile(topologyFile)
-  const stated = valueAt(file?.data, ['drills'])
-  if (file === undefined || stated === undefined) return []
+  if (file === undefined || valueAt(file.data, ['drills']) === undefined) return []
   const malformed = file.schemaProblems(z.object({ drills: drillsSetting }))
   if (malformed.length > 0) throw new RunbookInvalid(malformed.map((problem) => file.describe(problem)))
+  const stated = valueAt(file.dataFor(parametersAsText), ['drills'])
   const shipped = [...builtInRunbooks().keys()]
   return Object.entries(stated as Record<string, StatedDrill | null>).map(([name, entry]) => {
     const { runbook = name, cases, ...settings } = entry ?? {}

@@ -13,7 +13,8 @@ import type { Problem } from '#schema/problem.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { faultSemanticProblems } from '../checks/semantics.ts'
 import { problemsOf, problemText } from '../files/problems.ts'
-import { parseValue } from '../files/read-yaml.ts'
+import { parseNode, valueOfNode } from '../files/option-value.ts'
+import { checkWith, chooseReadings, otherReadingOf } from '../files/scalars.ts'
 import { findUnknownSiteInTarget, insertSiteNames } from '../topology/site-names.ts'
 import { createChoosers, hasRole, resolveTarget } from './role-targets.ts'
 
@@ -81,9 +82,13 @@ function toFaultProblems(problems: readonly Problem[], defaultField: string): re
 export function faultOfArguments(args: FaultArguments): Record<string, unknown> {
   const { kind, target } = args
   const root: Record<string, unknown> = { kind, target }
-  for (const setting of args.set) set(root, setting)
+  const otherReading: Record<string, unknown> = {}
+  for (const setting of args.set) {
+    set(root, setting, valueOfNode)
+    set(otherReading, setting, otherReadingOf)
+  }
   if (args.for !== undefined) root['for'] = args.for
-  return root
+  return chooseReadings(root, otherReading, checkWith(faultSchema())) as Record<string, unknown>
 }
 
 /** @throws FaultInvalid */
@@ -98,17 +103,14 @@ export function parseFaultArguments(topology: Topology, args: FaultArguments): F
 
 const settable = /^(?!(?:id|kind|target)=)([a-z][a-z-]*)(?:\.([a-z][a-z-]*))?=(.*)$/s
 
-function set(root: Record<string, unknown>, setting: string): void {
+function set(root: Record<string, unknown>, setting: string, read: typeof valueOfNode): void {
   const match = settable.exec(setting)
   const [, key, inner, text] = match ?? []
   if (key === undefined || text === undefined)
     throw new FaultInvalid(`invalid --set ${JSON.stringify(setting)}; use key=value, such as loss=0.1`)
-  let value: unknown
-  try {
-    value = parseValue(text)
-  } catch {
-    throw new FaultInvalid(`--set ${setting}: the value is not valid YAML`)
-  }
+  const node = parseNode(text)
+  if (node === undefined) throw new FaultInvalid(`--set ${setting}: the value is not valid YAML`)
+  const value = read(node)
   root[key] = inner === undefined ? value : { ...(root[key] as object | undefined), [inner]: value }
 }
 

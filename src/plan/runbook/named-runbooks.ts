@@ -7,7 +7,7 @@ import { checkout, firedrill, orShipped } from '#world/host/checkout.ts'
 import { RunbookInvalid } from '../files/problems.ts'
 import { builtInRunbooks } from './built-in.ts'
 import { projectRunbooks } from './project.ts'
-import { recoveryPlanName, requireSavedPlan } from './recovery-plan.ts'
+import { recoveryPlanNames, requireSavedPlan } from './recovery-plan.ts'
 import { type ChosenDrill, isOneRegionApp, readChosenDrills, readTopologyFile } from './chosen-drills.ts'
 
 const shippedFolder = join(checkout, 'runbooks')
@@ -44,7 +44,7 @@ export const isShippedRunbook = (file: string): boolean => resolve(file).startsW
 export async function locate(nameOrPath: string, topologyFile: string | undefined): Promise<LocatedRunbook> {
   const named = await namedRunbooks(topologyFile)
   // A recovery plan has no fault of its own, so it is rehearsed with the loss of its region.
-  const isPlan = basename(nameOrPath) === recoveryPlanName
+  const isPlan = recoveryPlanNames.includes(basename(nameOrPath))
   if (isPlan) requireSavedPlan(nameOrPath, topologyFile)
   const name = isPlan ? 'region-loss' : nameOrPath
   const located = named.get(name) ?? { file: orShipped(nameOrPath) }

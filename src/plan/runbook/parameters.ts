@@ -1,34 +1,39 @@
 // Runbook parameters. `${name}` is substituted in the YAML syntax tree, so validation errors keep their line numbers.
-import { type Document, isMap, isPair, isScalar, isSeq, type Scalar, visit, type YAMLSeq } from 'yaml'
+import { type Document, isMap, isPair, isScalar, isSeq, Scalar, visit, type YAMLSeq } from 'yaml'
 import { parameterName, runbookFile } from '#schema/runbook/runbook.ts'
 import { expansionLimit, maxExpandedLength } from '#schema/values.ts'
 import { formatPath, type Path } from '#schema/runbook/runbook-steps.ts'
 import { truncate } from '#schema/names.ts'
 import type { Problem } from '#schema/problem.ts'
-import { parseValue } from '../files/read-yaml.ts'
+import { parseNodeOrText } from '../files/option-value.ts'
+import { otherReadingOf, textOf } from '../files/scalars.ts'
 
 /** Excluding `$` and braces from names keeps matching linear on input with many unclosed `${`. */
 const reference = /\$\{([^${}]*)\}/g
 
 interface ParameterDeclaration {
-  readonly value: unknown
-  readonly oneOf: readonly unknown[] | null
+  /** Undefined if the parameter has no valid default. */
+  readonly value: Scalar | undefined
+  readonly oneOf: readonly Scalar[] | null
+}
+
+function readDeclaration(declaration: unknown): ParameterDeclaration {
+  const value: unknown = isMap(declaration) ? declaration.get('default', true) : declaration
+  const oneOf: unknown = isMap(declaration) ? declaration.get('one-of', true) : null
+  return {
+    value: isScalar(value) && value.value !== null ? value : undefined,
+    oneOf: isSeq(oneOf) ? oneOf.items.filter((item) => isScalar(item)) : null,
+  }
 }
 
 /** Reads the declarations leniently. The schema reports malformed ones later. */
 function declaredIn(document: Document): ReadonlyMap<string, ParameterDeclaration> {
   const block: unknown = document.get('parameters', true)
-  if (!isMap(block)) return new Map()
-  return new Map(
-    block.items.flatMap((pair): [string, ParameterDeclaration][] => {
-      if (!isScalar(pair.key)) return []
-      const { value } = pair
-      const oneOf: unknown = isMap(value) ? value.toJS(document)['one-of'] : null
-      const read: unknown = isMap(value) ? value.get('default') : isScalar(value) ? value.value : null
-      return [[String(pair.key.value), { value: read, oneOf: Array.isArray(oneOf) ? oneOf : null }]]
-    }),
-  )
+  const pairs = isMap(block) ? block.items.filter(({ key }) => isScalar(key)) : []
+  return new Map(pairs.map(({ key, value }) => [String(key), readDeclaration(value)]))
 }
+
+const isAllowed = (value: Scalar, oneOf: readonly Scalar[]): boolean => oneOf.map(textOf).includes(textOf(value))
 
 export function declaredNames(document: Document): readonly string[] {
   return [...declaredIn(document).keys()]
@@ -40,14 +45,14 @@ export function declaredNames(document: Document): readonly string[] {
  */
 export function setParameter(document: Document, name: string, text: string): void {
   const declared = declaredIn(document).get(name)
+  const type = typeof (declared?.value?.value ?? '')
   // A string parameter takes the value verbatim, even if it looks like a number.
-  const value: unknown = typeof declared?.value === 'string' ? text : parseValue(text)
-  if (declared !== undefined && typeof value !== typeof declared.value)
-    throw new RangeError(
-      `expected a ${typeof declared.value} like the default of ${name}, found ${JSON.stringify(text)}`,
-    )
-  if (declared?.oneOf != null && !declared.oneOf.includes(value))
-    throw new RangeError(`expected ${name} to be one of ${declared.oneOf.map(String).join(', ')}, found ${text}`)
+  const value = type === 'string' ? new Scalar(text) : parseNodeOrText(text)
+  const isPaddedNumber = type === 'number' && typeof otherReadingOf(value) === 'number'
+  if (!isScalar(value) || (typeof value.value !== type && !isPaddedNumber))
+    throw new RangeError(`expected a ${type} like the default of ${name}, found ${JSON.stringify(text)}`)
+  if (declared?.oneOf != null && !isAllowed(value, declared.oneOf))
+    throw new RangeError(`expected ${name} to be one of ${declared.oneOf.map(textOf).join(', ')}, found ${text}`)
   const isBlock = isMap(document.getIn(['parameters', name], true))
   document.setIn(isBlock ? ['parameters', name, 'default'] : ['parameters', name], value)
 }
@@ -80,7 +85,9 @@ export function referencedParameters(document: Document): ReadonlySet<string> {
 
 /** Reports the first value at which substitution would exceed the size limit; null if there is none. */
 export function expansionProblem(document: Document): Problem | null {
-  const lengths = new Map([...declaredIn(document)].map(([name, { value }]) => [name, String(value).length]))
+  const lengths = new Map(
+    [...declaredIn(document)].map(([name, { value }]) => [name, value ? textOf(value).length : 0]),
+  )
   const message = `the parameters expand to more than ${expansionLimit}. Shorten them or use them less often.`
   let problem: Problem | null = null
   let total = 0
@@ -113,7 +120,7 @@ export function substituteParameters(document: Document, before: ReadonlySet<str
       const template = node.value
       templates.set(formatPath(path), template)
       problems.push(...fill(node, path, declared, used))
-      if ([...template.matchAll(reference)].some(([, name = '']) => declared.get(name)?.value == null))
+      if ([...template.matchAll(reference)].some(([, name = '']) => declared.get(name)?.value === undefined))
         skipped.push(formatPath(path))
     },
   })
@@ -127,12 +134,15 @@ export function substituteParameters(document: Document, before: ReadonlySet<str
         message: `this parameter is never used. Refer to it as \${${name}}, or remove it.`,
         atKey: true,
       })
-    if (oneOf !== null && value != null && !oneOf.includes(value))
+    if (oneOf !== null && value !== undefined && !isAllowed(value, oneOf))
       problems.push({
         path: [...path, 'default'],
-        expected: `expected one of ${oneOf.map(String).join(', ')}`,
+        expected: `expected one of ${oneOf.map(textOf).join(', ')}`,
         found: JSON.stringify(value),
       })
+    // Reports list the parameters, and must show 1.10 as it was written.
+    for (const scalar of [value ?? [], oneOf ?? []].flat())
+      if (textOf(scalar) !== String(scalar.value)) scalar.value = textOf(scalar)
   }
   return { problems, templates, skipped }
 }
@@ -155,11 +165,11 @@ function fill(
         found: truncate(unknown.length > 0 ? unknown.map((name) => `\${${name}}`).join(', ') : JSON.stringify(text)),
       },
     ]
-  const valueOf = (name: string): unknown => declared.get(name)?.value
-  if (names.some((name) => valueOf(name) == null)) return []
-  const [only = ''] = names
-  node.value =
-    text === `\${${only}}` ? valueOf(only) : text.replaceAll(reference, (_all, name) => String(valueOf(name)))
+  const values = names.flatMap((name) => declared.get(name)?.value ?? [])
+  const [only] = values
+  if (only === undefined || values.length < names.length) return []
+  if (text === `\${${names[0]}}`) Object.assign(node, { value: only.value, source: textOf(only) })
+  else node.value = text.replaceAll(reference, () => textOf(values.shift()!))
   return []
 }
 

@@ -9,17 +9,26 @@ import type { Topology } from '#schema/topology/topology.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { formatLocation } from '../files/locations.ts'
 import { RunbookInvalid } from '../files/problems.ts'
+import { decodeText } from '../files/decode-text.ts'
 import { readYaml } from '../files/read-yaml.ts'
 
 export const recoveryPlanName = 'recovery-plan.yaml'
+export const recoveryPlanNames = [recoveryPlanName, 'recovery-plan.yml']
 const planKeys = ['title', 'description', 'parameters', 'failover']
 
 /** The parameter that every generated plan declares. */
 export const decisionParameter = { default: '5s', description: 'The assumed time to decide on the failover.' }
 
-/** The path at which a project keeps its recovery plan, which is beside the topology file. */
-export const recoveryPlanFileOf = (topologyFile: string): string =>
-  relative('.', join(dirname(topologyFile), recoveryPlanName))
+/**
+ * The path at which a project keeps its recovery plan, which is beside the topology file.
+ * @throws RunbookInvalid if there are two plans
+ */
+export function recoveryPlanFileOf(topologyFile: string): string {
+  const pathOf = (name: string): string => relative('.', join(dirname(topologyFile), name))
+  const [saved = pathOf(recoveryPlanName), other] = recoveryPlanNames.map(pathOf).filter((path) => existsSync(path))
+  if (other === undefined) return saved
+  throw new RunbookInvalid([`${saved}: ${other} is a recovery plan too, and only one can run. Remove one of them.`])
+}
 
 /** @throws RunbookInvalid unless the file is the topology's plan, because a drill would silently run another one */
 export function requireSavedPlan(file: string, topologyFile: string | undefined): void {
@@ -63,7 +72,7 @@ export function addRecoveryPlan(
   const isSaved = !ignoresSavedPlan && existsSync(file)
   const shown = isSaved ? toPrintable(file) : 'the generated plan'
   const lineCounter = new LineCounter()
-  const plan = readYaml(shown, isSaved ? readFileSync(file, 'utf8') : generated, lineCounter)
+  const plan = readYaml(shown, isSaved ? decodeText(readFileSync(file), file) : generated, lineCounter)
   const keys = isMap(plan.contents) ? plan.contents.items.map(({ key }) => String(key)) : []
   if (!keys.includes('failover') || keys.some((key) => !planKeys.includes(key)))
     throw new RunbookInvalid([

@@ -282,7 +282,7 @@ void test('--set rejects invalid paths and values', () => {
       'parameters={Region: a}',
       /parameters\.Region: expected a name of lower-case letters, .*, found the key "Region"$/,
     ],
-    ['parameters={x: null}', /parameters\.x: expected text, a number, true, false, or .*, found nothing$/],
+    ['parameters={x: null}', /parameters\.x: this parameter is never used/],
     ['lod.rate=1/s', /^--set lod\.rate=1\/s: .* no key or parameter "lod" \(did you mean "load"/],
     ['load.rate=[', /^--set load\.rate=\[: load\.rate: expected a rate such as "100\/s", found "\["$/],
   ] as const) {

@@ -19,7 +19,9 @@ import { semanticProblems } from '../checks/semantics.ts'
 import { checkPath } from '../files/check-path.ts'
 import { formatLocation, sortByLocation } from '../files/locations.ts'
 import { formatProblem, maxReportedProblems, problemsOf, problemText, RunbookInvalid } from '../files/problems.ts'
-import { isMapping, parseValueOrText, readText, readYaml, toPlain } from '../files/read-yaml.ts'
+import { parseNodeOrText, valueOfNode } from '../files/option-value.ts'
+import { isMapping, readText, readYaml, toPlain } from '../files/read-yaml.ts'
+import { checkWith, chooseReadings, otherReadingOf } from '../files/scalars.ts'
 import { withSiteProblems } from '../topology/site-names.ts'
 import { capabilityProblems } from '../checks/capabilities.ts'
 import { overrideSteering } from '../topology/steering-setting.ts'
@@ -248,7 +250,7 @@ function parseWithLocations(
     topologySources,
   }: CheckedRunbook = stackProblems.length > 0
     ? { runbook: null, problems: stackProblems }
-    : checkRunbook(toPlain(document, file), dirname(file), whole, options, origins.context(templates))
+    : checkRunbook(document, file, whole, options, origins.context(templates))
   // A value with an undeclared parameter would also fail the schema, so report only the parameter.
   const unfilled = new Set([...skipped, ...parameterProblems.map((problem) => formatPath(problem.path))])
   const problems = [...parameterProblems, ...ownProblems.filter((problem) => !unfilled.has(formatPath(problem.path)))]
@@ -299,12 +301,13 @@ const runbookSchemaFor = memoize((fault: z.ZodType<FaultSpec>) =>
 
 /** Stops at the first stage that finds a problem. @param whole null if the runbook's `topology` block applies */
 function checkRunbook(
-  plain: unknown,
-  folder: string,
+  document: Document,
+  file: string,
   whole: Topology | null,
   options: ValidateOptions,
   limits: LimitContext,
 ): CheckedRunbook {
+  const plain = toPlain(document, file)
   const blocks = isMapping(plain) ? plain : {}
   if (whole !== null && 'topology' in blocks && !fitsAnyTopology(blocks['topology'])) {
     const stack = configurableStacks().size > 0 ? selectedStack(blocks['topology']) : 'default'
@@ -319,7 +322,7 @@ function checkRunbook(
     }
   const topologySchema = whole === null ? schemaFor(blocks['topology']) : alreadyChecked
   const draft =
-    whole === null ? checkedDraft(blocks['topology'], folder) : { settings: {}, topology: whole, problems: [] }
+    whole === null ? checkedDraft(blocks['topology'], dirname(file)) : { settings: {}, topology: whole, problems: [] }
   const stated = statedDefaults.parse(whole === null ? { ...options.topology } : {})
   if (draft !== null) {
     blocks['topology'] = draft.settings
@@ -328,8 +331,9 @@ function checkRunbook(
     if (isMapping(blocks['load'])) blocks['load'] = { from: loadAreasOf(draft.topology), timeout, ...blocks['load'] }
   }
   const shape = runbookSchemaFor(faultSchema())(topologySchema)
-  const parsed = shape.safeParse(plain)
-  const malformed = withSiteProblems(draft, plain, parsed.success ? [] : problemsOf(shape, plain))
+  const data = chooseReadings(plain, otherReadingOf(document.contents), checkWith(shape))
+  const parsed = shape.safeParse(data)
+  const malformed = withSiteProblems(draft, data, parsed.success ? [] : problemsOf(shape, data))
   if (!parsed.success || malformed.length > 0) return { runbook: null, problems: malformed }
   const topology = whole ?? withResolvedLinks(parsed.data.topology, draft)
   const incomplete = completionProblems(parsed.data, topology)
@@ -419,16 +423,17 @@ function applyOne(document: Document, path: Path, text: string, setting: string)
   const isParameter = rest.length === 0 && declaredNames(document).includes(String(name))
   if (!isParameter && !Object.hasOwn(runbookFile.shape, path[0]!))
     throw new RunbookInvalid([`--set ${setting}: ${describeUnknownSetting(document, path)}`])
+  const value = parseNodeOrText(text)
   try {
     if (isParameter) setParameter(document, String(name), text)
-    else if (name === 'topology' && rest[0] === 'steering') return setSteering(document, path, parseValueOrText(text))
+    else if (name === 'topology' && rest[0] === 'steering') return setSteering(document, path, valueOfNode(value))
     else if (name === 'topology' && rest[0] === 'links' && rest.length === 2) {
       const node = document.getIn(['topology', 'links'])
-      const links = overrideLink(isMap(node) ? node.toJS(document) : node, String(rest[1]), parseValueOrText(text))
+      const links = overrideLink(isMap(node) ? node.toJS(document) : node, String(rest[1]), valueOfNode(value))
       document.setIn(['topology', 'links'], document.createNode(links))
     } else {
       checkPath(document, path)
-      document.setIn(path, parseValueOrText(text))
+      document.setIn(path, value)
     }
   } catch (error) {
     const [reason = ''] = (error as Error).message.split('\n')

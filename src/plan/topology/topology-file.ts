@@ -44,7 +44,8 @@ export function fileOfTopology(settings: unknown): string | undefined {
  */
 export async function withOverrides(settings: TopologySettings, options: readonly string[]): Promise<TopologySettings> {
   const overrides = options.map((option) => option.replace(/^topology\./, ''))
-  if (overrides.length === 0 || !isWholeTopology(settings)) return overrides.reduce(applyOverride, settings)
+  if (overrides.length === 0 || !isWholeTopology(settings))
+    return overrides.reduce((soFar, override) => applyOverride(soFar, override), settings)
   const loaded = await reloadTopology(settings, overrides)
   if (loaded === undefined) throw new RunbookInvalid([`--set: a ${settings.stack} topology has no settings`])
   return loaded.topology

@@ -4,7 +4,8 @@ import { directionsOf } from '#schema/topology/links.ts'
 import { truncate } from '#schema/names.ts'
 import type { TopologySettings } from '#schema/topology/topology.ts'
 import { RunbookInvalid } from '../files/problems.ts'
-import { isMapping, parseValueOrText } from '../files/read-yaml.ts'
+import { parseNodeOrText, valueOfNode } from '../files/option-value.ts'
+import { isMapping } from '../files/read-yaml.ts'
 import { overrideSteering } from './steering-setting.ts'
 
 /** Whether a `--set` for a runbook changes its topology. */
@@ -35,12 +36,15 @@ function setIn(parent: unknown, [key, ...rest]: readonly string[], value: unknow
   return key === undefined ? value : { ...mapping, [key]: setIn(mapping[key], rest, value) }
 }
 
-/** Does not validate the result. */
-export function applyOverride(settings: TopologySettings, override: string): TopologySettings {
+/**
+ * Does not validate the result.
+ * @param read converts the override's value
+ */
+export function applyOverride(settings: TopologySettings, override: string, read = valueOfNode): TopologySettings {
   const { path, text } = parseOverride(override)
   const [key = '', ...below] = path
   // A variable is literal text, so it is escaped against interpolation.
-  const value = key === 'environment' ? text.split('$').join('$$') : parseValueOrText(text)
+  const value = key === 'environment' ? text.split('$').join('$$') : read(parseNodeOrText(text))
   if (key === 'steering') return { ...settings, steering: overrideSteering(settings[key], below, value) }
   if (key === 'links' && below.length > 0)
     return { ...settings, links: overrideLink(settings[key], below.join('.'), value) }

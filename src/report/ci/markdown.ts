@@ -34,9 +34,12 @@ function escapeMarkdown(text: string): string {
 
 /** Escapes a paragraph, whose first characters could also open a list or draw a rule. */
 export function escapeParagraph(text: string): string {
-  return escapeMarkdown(text)
-    .trim()
-    .replace(/^[-+=]|(?<=^\d+)[.)](?= )/, (sign) => `\\${sign}`)
+  return escapeLineStart(escapeMarkdown(text))
+}
+
+/** Keeps a line that is otherwise escaped from becoming a list item, a heading's underline or a code block. */
+export function escapeLineStart(line: string): string {
+  return line.trim().replace(/^[-+=]|(?<=^\d+)[.)](?= )/, (sign) => `\\${sign}`)
 }
 
 export function escapeAroundCode(text: string): string {

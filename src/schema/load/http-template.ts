@@ -17,7 +17,8 @@ const responsePatterns = z.array(
 )
 export type ResponsePattern = z.infer<typeof responsePatterns>[number]
 
-export const scalar = z.union([z.string(), z.number(), z.boolean()], { error: 'expected text' }).transform(String)
+/** The YAML reader supplies the text of an unquoted number or boolean, so editors must accept those too. */
+export const scalar = z.string({ error: 'expected text' }).meta({ type: ['string', 'number', 'boolean'] })
 export const texts = z.record(z.string(), scalar)
 const pointer = z.string().regex(/^\//, 'expected a JSON Pointer such as /id')
 

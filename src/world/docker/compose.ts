@@ -1,6 +1,6 @@
 // Runs the installed Docker Compose (v2 or 1.29) on a world's compose file.
 import { mkdir, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import type Dockerode from 'dockerode'
 import { type HostConfig, loadHostConfig } from '#util/config.ts'
 import { lastLines, type ProcessResult, runProcess } from '#util/child-process.ts'
@@ -106,12 +106,12 @@ export async function composeEnvironment(
 export const composeCli = {
   /**
    * Runs `compose config` on a user's files, which needs no daemon.
+   * @param cwd the project's folder
    * @throws EnvironmentError if compose is missing and cannot be installed
    */
-  async config(paths: readonly string[], variables: HostConfig['environment']): Promise<ProcessResult> {
+  async config(paths: readonly string[], variables: HostConfig['environment'], cwd: string): Promise<ProcessResult> {
     const host = loadHostConfig()
     const { PATH, HOME, DOCKER_CONFIG } = host.environment
-    const cwd = dirname(paths[0]!)
     // firedrill finds the secrets to redact in .env, so COMPOSE_ENV_FILES must not make Compose read other files
     // instead.
     const environment = {
@@ -124,7 +124,7 @@ export const composeCli = {
       PYTHONWARNINGS: 'ignore',
     }
     const run = (command: Compose['command']): Promise<ProcessResult> =>
-      runProcess([...command, ...paths.flatMap((path) => ['-f', path]), 'config'], {
+      runProcess([...command, '--project-directory', cwd, ...paths.flatMap((path) => ['-f', path]), 'config'], {
         cwd,
         environment,
         silentMs: longestSilenceMs,

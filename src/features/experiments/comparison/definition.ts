@@ -12,7 +12,11 @@ import { maxRuns } from './statistics.ts'
 export const metricName = z.enum(Object.keys(metrics))
 export const defaultColumns = ['rto', 'first-write', 'rpo', 'lost-writes']
 
-const settingValue = z.json().transform((value) => (typeof value === 'string' ? value : JSON.stringify(value)))
+/** Numbers and booleans are left out, so that the YAML reader supplies their text. */
+const settingValue = z
+  .json()
+  .refine((value) => typeof value === 'string' || typeof value === 'object')
+  .transform((value) => (typeof value === 'string' ? value : JSON.stringify(value)))
 /** A mapping, converted to the `KEY=VALUE` form of `--set`. */
 const settings = z
   .record(z.string(), settingValue)

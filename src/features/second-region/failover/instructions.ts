@@ -139,7 +139,7 @@ export function writeInstructions(input: Input): RegionResults['instructions'] {
       ...details,
       at,
       title: titleOf(step),
-      text: [details.text, step.notes].filter(Boolean).join(' ') || undefined,
+      text: [details.text, step.notes].filter(Boolean).join('\n\n') || undefined,
     }
   })
   const { instances, dependencies = [], apps = [], secondRegion } = input.topology

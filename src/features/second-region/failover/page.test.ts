@@ -89,3 +89,16 @@ for (const script of ["echo 'a  b' \\\n  \"$0\"\necho '```'", 'cat <<END\n\tinde
     const printScript = 'docker() { printf %s "$5"; }'
     assert.equal(execFileSync('sh', ['-c', `${printScript}\n${command}`], { encoding: 'utf8' }), script)
   })
+
+void test("a step's notes keep their lines and their code blocks", () => {
+  const notes = 'Call `the lead`.\nThen <b>wait</b>.\n\n```sh\n# check it\n  pg_isready\n```\n- last'
+  const lines = ['Call `the lead`.\\', 'Then \\<b\\>wait\\</b\\>.', '', '```sh', '# check it', '  pg_isready', '```']
+  const page = render([{ ...promote, notes }])
+  assert.ok(page.includes([...lines, '', '\\- last', ''].join('\n')), page)
+})
+
+void test('only a step with a redacted secret has a remark about it', () => {
+  const page = render([{ exec: { in: 'db-b', command: 'PGPASSWORD=hunter2 psql' } }, promote])
+  assert.match(page, /PGPASSWORD=\*{3} psql.*\*\*Redacted:\*\* A secret was replaced.*### 2/s)
+  assert.doesNotMatch(page, /### 2.*Redacted/s)
+})

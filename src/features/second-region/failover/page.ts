@@ -4,10 +4,12 @@ import type { Instruction, PlanStep } from '../results.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import { regionA, regionB } from '../topology.ts'
 import { formatList, formatMs } from '#schema/values.ts'
-import { escapeAroundCode, escapeParagraph } from '#report/ci/markdown.ts'
+import { escapeAroundCode, escapeLineStart, escapeParagraph } from '#report/ci/markdown.ts'
 
 const item = (label: string, text: string | undefined): readonly string[] =>
   text === undefined ? [] : [`- **${label}:** ${escapeAroundCode(text)}`]
+
+const redactionRemark = 'A secret was replaced by `***`. Put it back before you use this step.'
 
 /** A script may need its tabs. */
 const sanitizeAroundTabs = (line: string): string => line.split('\t').map(sanitizeLine).join('\t')
@@ -17,6 +19,23 @@ function codeBlock(command: string | undefined): readonly string[] {
   if (command === undefined) return []
   const fence = `\`\`\`${(command.match(/`+/g) ?? []).toSorted().at(-1) ?? ''}`
   return [`${fence}sh`, ...command.split('\n'), fence, '']
+}
+
+/** Keeps the lines of a step's notes, and their code blocks. Any other markup stays text. */
+function noteLines(text: string | undefined): readonly string[] {
+  const parts = text?.replaceAll('\r\n', '\n').split(/^ *```.*\n([^]*?)\n *``` *$/m) ?? []
+  return parts.flatMap((part, index) => {
+    if (index % 2 === 1) return codeBlock(part)
+    // A backslash at the end of a line is a line break in Markdown.
+    const paragraphs = part.split(/\n\s*\n/).filter((paragraph) => paragraph.trim() !== '')
+    return paragraphs.flatMap((paragraph) => {
+      const lines = paragraph
+        .trim()
+        .split('\n')
+        .map((line) => escapeLineStart(escapeAroundCode(line)))
+      return [...lines.map((line, at) => (at < lines.length - 1 ? `${line}\\` : line)), '']
+    })
+  })
 }
 
 function describeTime(taken: PlanStep | undefined): string {
@@ -31,8 +50,9 @@ function stepLines(instruction: Instruction, number: number, taken: PlanStep | u
   return [
     `### ${number}. ${escapeParagraph(title)}`,
     '',
-    ...(text === undefined ? [] : [escapeAroundCode(text), '']),
+    ...noteLines(text),
     ...codeBlock(command),
+    ...item('Redacted', [text, command].some((part) => part?.includes('***')) ? redactionRemark : undefined),
     ...item('Check', check),
     ...item('In production', inProduction),
     ...item('Time', describeTime(taken)),

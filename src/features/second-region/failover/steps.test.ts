@@ -63,6 +63,15 @@ void test('a saved plan is used by the runbooks that fail over, and by no other'
   assert.equal((await load('planned-switchover')).failover, undefined)
 })
 
+void test('a plan may end in .yml, unless there is one that ends in .yaml too', async (context) => {
+  const { planFile, load, firedrill } = createProject(context)
+  writeFileSync(planFile.replace(/yaml$/, 'yml'), ownPlan)
+  assert.partialDeepStrictEqual((await load('region-loss')).failover, [{ name: 'Ours' }])
+  assert.match((await firedrill('validate')).stdout, /recovery-plan\.yml is valid/)
+  writeFileSync(planFile, ownPlan)
+  await assert.rejects(load('region-loss'), /recovery-plan\.yml is a recovery plan too/)
+})
+
 void test("a runbook's own steps take precedence", async (context) => {
   const { file, load } = createProject(context, { plan: 'not a plan' })
   const runbook = join(dirname(file), 'own.yaml')

@@ -6,6 +6,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { parse } from 'yaml'
 import { experimentFile } from '#features/experiments/comparison/definition.ts'
+import { parseAndValidate } from '#plan/files/option-file.ts'
+import { problemsOf } from '#plan/files/problems.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { plotOf, withResultTables } from './result-tables.ts'
 import { codeBlocks } from '../../guide.ts'
@@ -40,8 +42,8 @@ void test('every example of an experiment file matches its schema', () => {
   const examples = globSync('docs/**/*.md', { cwd: checkout })
     .flatMap((page) => codeBlocks(read(page)))
     .filter(({ language }) => language === 'yaml')
-    .map(({ text }) => parse(text) as object)
-    .filter((example) => 'tables' in example)
+    .filter(({ text }) => 'tables' in (parse(text) as object))
   assert.ok(examples.length > 0)
-  for (const example of examples) experimentFile.parse(example)
+  const kind = { label: 'an example', maxAliases: 100, allowsCustomTags: false }
+  for (const { text } of examples) parseAndValidate('example', text, kind, (data) => problemsOf(experimentFile, data))
 })
