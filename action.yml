@@ -11,7 +11,7 @@ inputs:
     description: The folder that contains firedrill.yaml.
     default: .
   artifact-name:
-    description: The name of the uploaded results. It must be unique in a workflow run.
+    description: The name of the artifact with the HTML reports and junit.xml. It must be unique in a workflow run.
     default: drill-report
 outputs:
   verdict:
@@ -37,18 +37,20 @@ runs:
       shell: bash
       env:
         WORLD: ${{ steps.drill.outputs.world }}
-      run: '"$GITHUB_ACTION_PATH/firedrill" fault heal --job "$WORLD"'
+      run: '"$GITHUB_ACTION_PATH/src/packaging/action-firedrill.sh" fault heal --job "$WORLD"'
     - if: always() && steps.drill.outputs.world != ''
       # There is no world after invalid input, or after a drill of a real environment.
       continue-on-error: true
       shell: bash
       env:
         WORLD: ${{ steps.drill.outputs.world }}
-      run: '"$GITHUB_ACTION_PATH/firedrill" down --world "$WORLD"'
+      run: '"$GITHUB_ACTION_PATH/src/packaging/action-firedrill.sh" down --world "$WORLD"'
     - if: always() && steps.drill.outputs.results != ''
       uses: actions/upload-artifact@v5
       with:
         name: ${{ inputs.artifact-name }}
+        # The other files include raw logs and the text of pages. docs/how-to/ci.md lists what is uploaded.
         path: |
-          ${{ steps.drill.outputs.results }}
-          !${{ steps.drill.outputs.results }}/latest
+          ${{ steps.drill.outputs.results }}/junit.xml
+          ${{ steps.drill.outputs.results }}/**/*.html
+          !${{ steps.drill.outputs.results }}/latest/**

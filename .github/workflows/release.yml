@@ -123,12 +123,11 @@ jobs:
       - uses: actions/download-artifact@v5
         with:
           name: tarball
-          path: vendor
-      - run: npm install --prefix vendor --no-save --ignore-scripts ./vendor/firedrill-*.tgz
+      - run: npm install --prefix installed --no-save --ignore-scripts ./firedrill-*.tgz
       - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
-      - uses: ./vendor/node_modules/firedrill
+      - uses: ./installed/node_modules/firedrill
         with:
           arguments: region-loss
           artifact-name: drill-${{ matrix.runner }}

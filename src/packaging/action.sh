@@ -1,5 +1,5 @@
 #!/bin/bash
-# The main step of action.yml. $GITHUB_ACTION_PATH is a clone or an installed package; both have ./firedrill.
+# The main step of action.yml.
 set -euo pipefail
 
 # A new folder and world, so that no earlier result is reported and no other job's world or fault is affected.
@@ -19,7 +19,7 @@ job=(--job "$world")
 # The runner cancels a job by signalling only this script, so the signal is forwarded to firedrill. It is sent as
 # SIGTERM, because a background process may ignore SIGINT.
 trap 'signalled=true; kill -TERM $! 2>/dev/null || true' INT TERM HUP
-"$GITHUB_ACTION_PATH/firedrill" "${argv[@]}" --yes --no-dashboard \
+"$GITHUB_ACTION_PATH/src/packaging/action-firedrill.sh" "${argv[@]}" --yes --no-dashboard \
   --world "$world" "${job[@]}" --out "$results" --junit "$results/junit.xml" </dev/null &
 # A trapped signal makes `wait` return early, so wait again until firedrill has exited.
 signalled=true

@@ -54,7 +54,8 @@ export async function bundleHostCode(root: string): Promise<readonly string[]> {
   const folder = join(root, 'dist/host')
   const file = `bundle-${hash('sha256', script).slice(0, 16)}.js`
   write(join(folder, file), script)
-  cpSync(join(checkout, 'src/packaging/load.cjs'), join(folder, 'load.cjs'))
+  for (const name of ['load.cjs', 'check-node.cjs', 'code-cache.cjs'])
+    cpSync(join(checkout, 'src/packaging', name), join(folder, name))
   for (const { name } of programs) write(join(folder, `${name}.cjs`), `require('./load.cjs')('${file}', __filename)\n`)
   writeFileSync(join(root, 'firedrill'), "#!/usr/bin/env node\nrequire('./dist/host/main.cjs')\n", { mode: 0o755 })
   return inputs

@@ -1,16 +1,10 @@
 // Runs the bundle of an installed package. Node's own compile cache lacks the functions that V8 compiles on first use,
 // which is nearly all of a bundle, so this file saves V8's code when a command has finished.
-const { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } = require('node:fs')
-const { homedir } = require('node:os')
+require('./check-node.cjs')
+const { mkdirSync, readFileSync, renameSync, writeFileSync } = require('node:fs')
 const path = require('node:path')
 const { constants, Script } = require('node:vm')
-
-// fs.mkdtempDisposable is new in 24.4.
-const [major, minor] = process.versions.node.split('.').map(Number)
-if (major < 24 || (major === 24 && minor < 4)) {
-  console.error(`firedrill: Node ${process.versions.node} is too old; install Node 24.4 or newer`)
-  process.exit(3)
-}
+const findCodeCache = require('./code-cache.cjs')
 
 /** Runs a cache operation and ignores its errors. Without the cache, firedrill only starts more slowly. */
 function attempt(work) {
@@ -22,13 +16,7 @@ function attempt(work) {
 }
 
 function findCacheFile(bundle) {
-  // oxlint-disable-next-line node/no-process-env -- the configuration is in the bundle
-  const stated = process.env.XDG_CACHE_HOME || ''
-  const caches = path.isAbsolute(stated) ? stated : path.join(homedir(), '.cache')
-  const { uid, mode } = statSync(existsSync(caches) ? caches : path.dirname(caches))
-  // The cached code is run, so no other user may be able to replace it.
-  if (uid !== process.getuid() || (mode & 0o022) !== 0) return undefined
-  return path.join(caches, 'firedrill/compile-cache', bundle, `command-${encodeURIComponent(process.argv[2])}`)
+  return path.join(findCodeCache(), 'compile-cache', bundle, `command-${encodeURIComponent(process.argv[2])}`)
 }
 
 function save(script, file) {

@@ -1,4 +1,5 @@
 // `npm run package [FOLDER]`: writes the npm tarball. Its root has the layout of a clone, but the host's code is bundled.
+// An installation from a git URL builds the same files on its first run (first-run.cjs).
 import { execFileSync } from 'node:child_process'
 import { cpSync, globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -22,7 +23,7 @@ const imageSources = [
 ]
 const data = [
   '{runbooks,examples,docs,README.md,CHANGELOG.md,LICENSE}',
-  '{action.yml,src/packaging/action.sh}',
+  '{action.yml,src/packaging/action*.sh}',
   'src/compose/init/templates',
   'src/explain/{products,clients/libraries}/*.yaml',
   'src/dashboard/client/icon.svg',

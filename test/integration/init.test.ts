@@ -1,6 +1,6 @@
 // `init` and `validate` with the real Docker Compose, and without a daemon.
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test, type TestContext } from 'node:test'
@@ -72,4 +72,15 @@ test('init needs a compose file and a writable folder', async (context) => {
   const { exitCode, stderr } = await firedrillInProcess('init', '/dev/null/days', '--from', 'app/compose.yml')
   assert.match(stderr, /cannot write to \/dev\/null\/days \(/)
   assert.equal(exitCode, 3)
+})
+
+test('the workflow installs firedrill from a stated URL, and a URL with a secret writes nothing', async (context) => {
+  enterFolder(context, { 'compose.yml': 'services: { app: { image: x }, db: { image: redis } }' })
+  const refused = await firedrillInProcess('init', '--install-from', 'git+https://hunter2@git.example/firedrill.git')
+  assert.equal(refused.exitCode, 3)
+  assert.doesNotMatch(refused.stderr, /hunter2/)
+  assert.deepEqual(readdirSync('.'), ['compose.yml'])
+  await firedrillInProcess('init', '--install-from', 'git+https://git.example/firedrill.git#v1')
+  const workflow = readFileSync('.github/workflows/firedrill.yml', 'utf8')
+  assert.ok(workflow.includes('PACKAGE: "git+https://git.example/firedrill.git#v1"'), workflow)
 })

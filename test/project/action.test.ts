@@ -1,8 +1,17 @@
 // Runs the GitHub Action's script with a stand-in for the firedrill command.
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempDisposableSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { parse } from 'yaml'
 import { runProcess } from '#util/child-process.ts'
@@ -27,6 +36,7 @@ async function runAction(status: number, reports: string, stated = '', command =
   using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-action-'))
   const cwd = folder.path
   writeFileSync(join(cwd, 'firedrill'), standIn, { mode: 0o755 })
+  symlinkSync(join(checkout, 'src'), join(cwd, 'src'))
   const environment = {
     ...process.env,
     ...runnerIn(cwd),
@@ -99,4 +109,37 @@ wait
     readFileSync(join(cwd, 'calls'), 'utf8'),
     new RegExp(`^run .*--job ${world} .*\nfault heal --job ${world}\n$`),
   )
+})
+
+void test('the action uploads only the HTML reports and junit.xml', () => {
+  using results = mkdtempDisposableSync(join(tmpdir(), 'firedrill-action-'))
+  const listed = ['experiments/sweep/report.html', 'junit.xml', 'one/report.html', 'one/reset/linearizability.html']
+  const others = ['one/record.json', 'one/report.md', 'one/reset/logs.ndjson.gz', 'one/logs/app.log']
+  for (const file of [...listed, ...others]) {
+    mkdirSync(dirname(join(results.path, file)), { recursive: true })
+    writeFileSync(join(results.path, file), '')
+  }
+  // The uploader follows the link `latest`.
+  cpSync(join(results.path, 'one'), join(results.path, 'latest'), { recursive: true })
+  const { steps } = parse(readFileSync(join(checkout, 'action.yml'), 'utf8')).runs
+  const [upload, ...otherActions] = steps.filter((step: object) => 'uses' in step)
+  assert.deepEqual(otherActions, [])
+  const patterns: string[] = upload.with.path.replaceAll('${{ steps.drill.outputs.results }}', '.').trim().split('\n')
+  const find = (pattern: string): string[] => globSync(pattern, { cwd: results.path })
+  const excluded = patterns.filter((pattern) => pattern.startsWith('!')).flatMap((pattern) => find(pattern.slice(1)))
+  const matched = patterns.filter((pattern) => !pattern.startsWith('!')).flatMap(find)
+  assert.deepEqual(matched.filter((file) => !excluded.includes(file)).toSorted(), listed)
+})
+
+void test('the action uses the Node that is installed beside a linked package', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-action-'))
+  const modules = join(folder.path, 'node_modules')
+  mkdirSync(join(modules, 'node/bin'), { recursive: true })
+  mkdirSync(join(modules, 'firedrill'))
+  writeFileSync(join(modules, 'node/bin/node'), '#!/bin/sh\necho "own Node: $2"\n', { mode: 0o755 })
+  writeFileSync(join(modules, 'firedrill/firedrill'), '#!/usr/bin/env node\n', { mode: 0o755 })
+  symlinkSync(join(modules, 'firedrill'), join(folder.path, 'action'))
+  const environment = { ...process.env, GITHUB_ACTION_PATH: join(folder.path, 'action') }
+  const { stdout } = await runProcess([join(checkout, 'src/packaging/action-firedrill.sh'), 'down'], { environment })
+  assert.equal(stdout, 'own Node: down\n')
 })

@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict'
 import {
   chmodSync,
+  cpSync,
   existsSync,
   globSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   statSync,
@@ -13,11 +15,12 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { runProcess } from '#util/child-process.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { checkout, npmCommand } from '#world/host/checkout.ts'
 import { artifactPattern, hashContext, readContext } from '#world/images/context.ts'
+import manifest from '../../package.json' with { type: 'json' }
 import { nativeModule } from '../../src/packaging/bundle.ts'
 import { stagePackage } from '../../src/packaging/package.ts'
 
@@ -78,10 +81,47 @@ void test('a program that waits forever does not exit with success', async () =>
 
 void test('a Node that is older than the manifest allows is refused', async () => {
   const { engines } = JSON.parse(read(installed, 'package.json'))
-  const script = "Object.defineProperty(process.versions, 'node', { value: '24.3.0' }); require('./dist/host/load.cjs')"
-  const { exitCode, stderr } = await runProcess([process.execPath, '--eval', script], { cwd: installed })
-  assert.equal(exitCode, 3)
-  assert.ok(stderr.includes(`install Node ${engines.node.replace('>=', '')} or newer`), stderr)
+  for (const loader of [join(installed, 'dist/host/load.cjs'), join(checkout, 'src/packaging/from-git.cjs')]) {
+    const script = "Object.defineProperty(process.versions, 'node', { value: '24.3.0' }); require(process.argv[1])"
+    const { exitCode, stderr } = await runProcess([process.execPath, '--eval', script, loader])
+    assert.equal(exitCode, 3)
+    assert.ok(stderr.includes(`install Node ${engines.node.replace('>=', '')} or newer`), stderr)
+  }
+})
+
+void test('an installation from git builds the files of the tarball on its first run', async () => {
+  // npm packs a git dependency as it packs a folder. Here, the dependencies are beside the package, as under npx.
+  const modules = join(home, 'from-git/node_modules')
+  const fromGit = join(modules, 'firedrill')
+  const packed = await runProcess([...npmCommand, 'pack', '--json', '--dry-run'], { cwd: checkout })
+  assert.equal(packed.exitCode, 0, packed.stderr)
+  for (const { path } of JSON.parse(packed.stdout)[0].files) cpSync(join(checkout, path), join(fromGit, path))
+  for (const name of Object.keys(manifest.dependencies)) {
+    mkdirSync(dirname(join(modules, name)), { recursive: true })
+    symlinkSync(join(checkout, 'node_modules', name), join(modules, name))
+  }
+  const argv = [join(fromGit, manifest.bin.firedrill), 'validate', 'region-loss'] as const
+  const options = { cwd: home, environment: { HOME: home, PATH: dirname(process.execPath) } }
+
+  const first = await runProcess(argv, options)
+  assert.equal(first.exitCode, 0, first.stderr)
+  assert.match(first.stderr, /first run: building/)
+  // The bundle's name depends on the paths of the libraries.
+  const filesOf = (root: string): string[] =>
+    readdirSync(root, { recursive: true, encoding: 'utf8' })
+      .filter((file) => !/^dist\/host\/.*\.js$/.test(file))
+      .toSorted()
+  assert.deepEqual(filesOf(join(fromGit, 'dist/package')), filesOf(installed))
+  const second = await runProcess(argv, options)
+  assert.deepEqual([second.exitCode, second.stdout, second.stderr], [0, first.stdout, ''])
+})
+
+void test('the manifest suits an installation from git', () => {
+  // With any of these scripts, `npm install --global` installs a link to a temporary clone, which it then deletes.
+  for (const script of ['prepare', 'prepack', 'build', 'preinstall', 'install', 'postinstall'])
+    assert.equal(script in manifest.scripts, false, script)
+  // npm ignores the lock file of a git dependency.
+  for (const [name, version] of Object.entries(manifest.dependencies)) assert.match(version, /^\d+\.\d+\.\d+$/, name)
 })
 
 void test('the package builds the same images as the clone', () => {

@@ -12,6 +12,7 @@ import { checkout, firedrill } from '#world/host/checkout.ts'
 import { topologyName } from '#plan/runbook/project.ts'
 import { findComposeFiles } from '../target/compose-files.ts'
 import { draftTopology } from '#compose/init/draft.ts'
+import { committedTarball, fillWorkflow, parsePackageUrl } from '#compose/init/workflow.ts'
 import { formatTopologyFlag } from '../next-step.ts'
 import { hostConfig, print, printNotice } from '../shared.ts'
 import { topologyFileSchema } from '../topology-file-schema.ts'
@@ -19,6 +20,7 @@ import { collectRepeatedOption } from '../options/topology-options.ts'
 
 interface InitOptions {
   readonly from: readonly string[]
+  readonly installFrom?: string
 }
 
 /**
@@ -38,30 +40,35 @@ export function registerInit(program: Command): void {
       collectRepeatedOption,
       [],
     )
+    .option(
+      '--install-from <url>',
+      'git or tarball URL from which the workflow installs firedrill (default: a committed tarball)',
+    )
     .action(init)
 }
 
-async function init(folder: string | undefined, { from }: InitOptions): Promise<void> {
+async function init(folder: string | undefined, { from, installFrom }: InitOptions): Promise<void> {
   if (folder?.trim() === '') throw new EnvironmentError('the folder name is empty; specify a folder, or omit it')
+  const source = installFrom === undefined ? committedTarball : parsePackageUrl(installFrom)
   const paths = from.length > 0 ? from.map((path) => resolve(path)) : await findComposeFiles(folder ?? '.')
   if (paths.length === 0)
     throw new EnvironmentError(
       `found no compose file in this folder or above; name it with --from. To drill the built-in stack instead, run ${firedrill} run region-loss`,
     )
-  await initProject(folder ?? relative('.', dirname(paths[0]!)), paths)
+  await initProject(folder ?? relative('.', dirname(paths[0]!)), paths, source)
 }
 
-async function initProject(folder: string, paths: readonly string[]): Promise<void> {
+async function initProject(folder: string, paths: readonly string[], packageSource: string): Promise<void> {
   const { environment } = hostConfig()
   const compose = paths.map((path) => relative(folder, path))
   const outline = await readOutline(paths, environment)
   const draft = draftTopology(outline, { compose, environment })
   const template = (name: string): string => readFileSync(join(checkout, 'src/compose/init/templates', name), 'utf8')
-  const actionInputs = draft.drill === undefined ? '        with: { command: map }\n' : ''
+  const workflow = fillWorkflow(template('workflow.yml'), packageSource, draft.drill === undefined ? 'map' : 'run')
   const files = [
     { name: topologyName, text: `# yaml-language-server: $schema=./${schemaName}\n${draft.text}` },
     { name: schemaName, text: await topologyFileSchema() },
-    { name: '.github/workflows/firedrill.yml', text: template('workflow.yml') + actionInputs },
+    { name: '.github/workflows/firedrill.yml', text: workflow },
   ]
   if (draft.needsDriver)
     for (const name of ['driver/driver.py', 'driver/Dockerfile']) files.push({ name, text: template(name) })

@@ -1,4 +1,4 @@
-# Expects firedrill.yaml in the repository's root, and the tarball from firedrill's `npm run package` in vendor/.
+# Expects firedrill.yaml in the repository's root.
 # Set the variables of an uncommitted .env file under `env`, with throwaway passwords.
 # To gate pull requests, make the job `drill` a required status check.
 # A pull request can change what a drill runs, so give this workflow no secret of a real environment, and never
@@ -24,11 +24,16 @@ jobs:
         with:
           # The stack's containers can mount the repository.
           persist-credentials: false
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
+      # firedrill and its Node are installed outside the repository, so that they do not affect your own tools.
       - name: Install firedrill, which includes the action
-        run: npm install --prefix vendor --no-save --ignore-scripts ./vendor/firedrill-*.tgz
+        working-directory: ${{ runner.temp }}
+        env:
+          # A git URL of firedrill, or the URL or absolute path of the tarball from its `npm run package`.
+          PACKAGE: TODO
+        run: |
+          npm install --prefix drill-tools --no-save --ignore-scripts "$PACKAGE" "node@npm:node-linux-${RUNNER_ARCH,,}@24"
+          mkdir -p "$GITHUB_WORKSPACE/.github/firedrill"
+          ln -sfn "$PWD/drill-tools/node_modules/firedrill" "$GITHUB_WORKSPACE/.github/firedrill/action"
       # If the job is cancelled or times out, the action heals its faults.
       - name: Run the drills of firedrill.yaml
-        uses: ./vendor/node_modules/firedrill
+        uses: ./.github/firedrill/action
