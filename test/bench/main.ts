@@ -11,6 +11,7 @@ import { asReference } from '#shipped-stacks/reference/control/data-set-view.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { runScript } from '#test/rigs/run-script.ts'
 import { benchFootprint } from './footprint.ts'
+import { benchJudgment } from './judgment.ts'
 import { benchWan } from './wan.ts'
 import { type BenchCommandOptions, benchScale, runBenchmark } from './worlds.ts'
 
@@ -18,6 +19,7 @@ const listed = {
   wan: { summary: 'WAN latency and throughput' },
   footprint: { summary: 'CPU and memory of any stack and of the testbed, idle and under load' },
   scale: { summary: 'resource use by region count, and WAN capacity' },
+  judgment: { summary: 'CPU time of the verdict and the reports, by the length of a drill' },
 }
 
 interface Options extends BenchCommandOptions {
@@ -27,6 +29,7 @@ interface Options extends BenchCommandOptions {
 }
 
 async function bench(name: keyof typeof listed, options: Options): Promise<void> {
+  if (name === 'judgment') return benchJudgment()
   if (name === 'scale' && (options.topology ?? options.pattern) !== undefined)
     throw new UserError(`--topology and --pattern apply only to wan and footprint; omit them for ${name}`)
   if (name !== 'scale' && options.set.length > 0)

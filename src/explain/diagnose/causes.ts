@@ -153,6 +153,7 @@ function genericCauses(outage: Outage, failures: readonly Line[]): Causes {
  * while they lasted.
  */
 function twoPrimaries({ terms, t0Ms }: Outage, writes: readonly AckedWrite[]) {
+  if (writes.length === 0) return []
   return terms.flatMap((later, index) =>
     termsAt(terms.slice(0, index), later.fromMs).flatMap((earlier) => {
       const toMs = Math.min(earlier.toMs, later.toMs)

@@ -2,6 +2,7 @@
 import { type ClientOperation, toClientOperation } from '#judge/measure/history/operations.ts'
 import { restoreSteps } from '#judge/measure/incidents/causes.ts'
 import { findReusedIds } from '#judge/measure/metrics/reused-ids.ts'
+import { lastUntil } from '#judge/measure/sorted.ts'
 import { findDuplicated, wasCut } from '#judge/measure/workloads/table-rows.ts'
 import { policy } from '#judge/policy.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
@@ -26,11 +27,12 @@ import { afterRestoreFix, explainStaleReads } from './stale-reads.ts'
  * or else to the first incident.
  */
 function isOwn({ context: { causes }, incident }: Outage, { doneMs }: ClientOperation): boolean {
-  return (causes.findLast(({ t0Ms }) => t0Ms <= doneMs) ?? causes[0])?.id === incident.cause.id
+  return (lastUntil(causes, doneMs, ({ t0Ms }) => t0Ms) ?? causes[0])?.id === incident.cause.id
 }
 
 function ownWrites(outage: Outage, keys: readonly string[] = []): readonly ClientOperation[] {
   const { markers = [], operations, originNs } = outage.context.record
+  if (keys.length === 0) return []
   const wanted = new Set(keys)
   return [...markers, ...operations]
     .filter(({ kind, key }) => kind === 'write' && wanted.has(key))

@@ -1,11 +1,14 @@
 // Explains each incident, as a pure function of the record and the log patterns (docs/reference/diagnosis.md).
+import { inFlightDuring } from '#judge/measure/history/in-flight.ts'
 import { toClientOperation } from '#judge/measure/history/operations.ts'
 import { roleChangesOf } from '#judge/measure/metrics/roles.ts'
 import type { Drill } from '#judge/measure/measure.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import type { LogPattern } from '#schema/journal/log-patterns.ts'
 import { describeFailure } from '#schema/load/operation.ts'
 import { templateOf } from '#schema/record/log-template.ts'
+import { memoize } from '#util/memoize.ts'
 import { causesOf, withoutRepeats } from './causes.ts'
 import { findClues } from './clues.ts'
 import { corruptionCauses } from './corruption.ts'
@@ -24,13 +27,19 @@ interface Failure extends Line {
   readonly shown: string
 }
 
+const failedOperationsOf = memoize(({ operations, originNs }: DrillRecord) =>
+  operations
+    .filter(({ outcome, probe, shed }) => outcome !== 'ok' && !probe && !shed)
+    .map((recorded) => ({ ...toClientOperation(recorded, originNs), recorded })),
+)
+
 /** The clients' errors in chronological order. As in the RTO, isolated areas do not count. */
 function failuresOf({ context, t0Ms, durationMs }: Outage): readonly Failure[] {
-  const { operations, originNs } = context.record
-  const failures = operations.flatMap((recorded) => {
-    const { outcome, probe, shed, reason: raw, status, area } = recorded
-    if (outcome === 'ok' || probe || shed || raw === null) return []
-    const operation = toClientOperation(recorded, originNs)
+  const during = inFlightDuring(failedOperationsOf(context.record), { fromMs: t0Ms, toMs: t0Ms + durationMs })
+  const failures = during.flatMap((operation) => {
+    const { recorded } = operation
+    const { reason: raw, status, area } = recorded
+    if (raw === null) return []
     const atMs = Math.max(0, operation.intendedMs - t0Ms)
     if (operation.doneMs < t0Ms || atMs >= durationMs || !context.isCounted(operation)) return []
     // A list of details in parentheses would divide one error into many groups.

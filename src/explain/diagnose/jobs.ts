@@ -2,11 +2,13 @@
 import { exitsDuring } from '#judge/measure/history/exits.ts'
 import { type ClientOperation, toClientOperation } from '#judge/measure/history/operations.ts'
 import { intervalMs } from '#judge/measure/services/dependencies.ts'
+import { lastUntil } from '#judge/measure/sorted.ts'
 import type { EffectResult } from '#judge/measure/workloads/effect.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatList, formatMs, itOrThem, wasOrWere } from '#schema/values.ts'
 import { writesIn } from '#judge/measure/workloads/account.ts'
+import { memoize } from '#util/memoize.ts'
 import { jobsLostInCrash } from './crash.ts'
 import {
   asCauses,
@@ -49,8 +51,18 @@ interface Finding {
 type Finder = (drillCase: Case, jobs: Writes) => Finding | undefined
 
 function isOwn({ context: { causes }, incident }: Outage, { doneMs }: ClientOperation): boolean {
-  return (causes.findLast(({ t0Ms }) => t0Ms - runningMs <= doneMs) ?? causes[0])?.id === incident.cause.id
+  return (lastUntil(causes, doneMs, ({ t0Ms }) => t0Ms - runningMs) ?? causes[0])?.id === incident.cause.id
 }
+
+const missingOf = memoize(({ waits }: EffectResult) => waits.filter(({ isMissing }) => isMissing))
+
+const repeatedJobsOf = memoize(({ effects, record }: Outage['context']): Writes => {
+  const keys = new Set(effects?.repeated)
+  return record.operations
+    .filter(({ kind, key }) => kind === 'write' && keys.has(key))
+    .map((write) => toClientOperation(write, record.originNs))
+    .toSorted((left, right) => left.doneMs - right.doneMs)
+})
 
 function describeMissing(outage: Outage, jobs: Writes): string {
   return describeAcceptance(outage, formatCount(jobs.length, 'missing job'), jobs)
@@ -315,7 +327,7 @@ function explainMissing(
   explainedJobs: Writes,
 ): readonly Explanation[] {
   // Ignore effects that were found and then vanished: the job ran, and the store lost its result.
-  const waits = effects.waits.filter(({ isMissing, foundMs }) => isMissing && foundMs === Infinity)
+  const waits = missingOf(effects).filter(({ foundMs }) => foundMs === Infinity)
   const missing: Writes = writesIn(waits).filter((write) => isOwn(outage, write) && !explainedJobs.includes(write))
   if (missing.length === 0 || effects.doubt !== null) return []
   const explanations: Explanation[] = []
@@ -362,16 +374,11 @@ function explainLate(outage: Outage, roles: ServiceRoles | undefined, effects: E
 }
 
 export function jobCauses(outage: Outage): Diagnosis['causes'] {
-  const { effects, record } = outage.context
+  const { effects } = outage.context
   if (effects === undefined) return []
   const roles = findServiceRoles(outage)
-  const keys = new Set(effects.repeated)
-  const repeated = record.operations
-    .filter(({ kind, key }) => kind === 'write' && keys.has(key))
-    .map((write) => toClientOperation(write, record.originNs))
-    .filter((write) => isOwn(outage, write))
-    .toSorted((left, right) => left.doneMs - right.doneMs)
-  const missing = effects.waits.flatMap(({ write, isMissing }) => (isMissing && isOwn(outage, write) ? write : []))
+  const repeated = repeatedJobsOf(outage.context).filter((write) => isOwn(outage, write))
+  const missing = writesIn(missingOf(effects)).filter((write) => isOwn(outage, write))
   const inCrash = jobsLostInCrash(outage, roles, missing)
   return [
     ...inCrash.causes.map((cause) => ({ topic: 'jobs' as const, ...cause })),

@@ -1,11 +1,14 @@
 // Separates the log lines of an incident from those of normal operation, and matches patterns against them.
 import type { MeasurementContext } from '#judge/measure/incidents/context.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { lastUntil, runningMaximum } from '#judge/measure/sorted.ts'
 import { faultSpans, lateHealMs } from '#judge/measure/history/fault-spans.ts'
 import { messageOfLine, mostFrequent } from '#judge/measure/services/error-lines.ts'
 import type { Evidence } from '#schema/journal/diagnosis.ts'
 import type { LogPattern } from '#schema/journal/log-patterns.ts'
 import { templateOf } from '#schema/record/log-template.ts'
-import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
+import { sinceMs, type Span } from '#schema/nanoseconds.ts'
+import { memoize } from '#util/memoize.ts'
 
 /** A line from the startup is routine only if its service logs it in this many different seconds. */
 const minRoutineSeconds = 5
@@ -36,11 +39,24 @@ export function mostFrequentOf(errors: readonly Line[]) {
 const countSeconds = (lines: readonly Evidence[]): number =>
   new Set(lines.map(({ atMs }) => Math.floor(atMs / 1000))).size
 
+export const membersOf = memoize(
+  ({ samples }: DrillRecord): ReadonlySet<string> =>
+    new Set(samples.flatMap((sample) => sample.members ?? []).map(({ service }) => service)),
+)
+
 /** Returns a test of whether a fault had cut a whole site off, or taken it down. */
 export function cutOffSites({ record }: MeasurementContext): (site: string | undefined, atMs: number) => boolean {
-  const spans = faultSpans(record)
-  return (site, atMs) =>
-    spans.some((span) => isWithin(atMs, span) && span.fault.isolatedAreas.some((area) => area === site))
+  const cuts = faultSpans(record).flatMap((span) => span.fault.isolatedAreas.map((area) => ({ ...span, area })))
+  // Each span is extended to the latest end so far, so that the last one that has begun decides.
+  const bySite = new Map<string | undefined, Span[]>()
+  for (const [area, spans] of Map.groupBy(cuts, (cut) => cut.area)) {
+    const endsMs = runningMaximum(spans.map(({ toMs }) => toMs))
+    bySite.set(
+      area,
+      spans.map(({ fromMs }, index) => ({ fromMs, toMs: endsMs[index]! })),
+    )
+  }
+  return (site, atMs) => atMs < (lastUntil(bySite.get(site) ?? [], atMs, ({ fromMs }) => fromMs)?.toMs ?? -Infinity)
 }
 
 /**
@@ -51,7 +67,7 @@ export function cutOffSites({ record }: MeasurementContext): (site: string | und
 export function classifyLogs(context: MeasurementContext, normalUntilMs: number): readonly Line[] {
   const { record, load } = context
   const sources = new Map(record.logSources.map((source) => [source.service, source]))
-  const members = new Set(record.samples.flatMap((sample) => sample.members ?? []).map(({ service }) => service))
+  const members = membersOf(record)
   const isCutOff = cutOffSites(context)
   const untilMs = lateHealMs(record)
   const lines = record.logs.flatMap(({ atNs, service, text: raw }) => {

@@ -1,6 +1,7 @@
 // The course of one incident: how long it lasted, when the database had a primary, and when clients used it.
 import { faultSpans } from '#judge/measure/history/fault-spans.ts'
 import type { MeasurementContext } from '#judge/measure/incidents/context.ts'
+import { firstAfter, firstIndex } from '#judge/measure/sorted.ts'
 import { lengthOf } from '#judge/measure/timing.ts'
 import type { MeasuredIncident, RegionReturn } from '#judge/measure/uncertainty/uncertainty.ts'
 import type { Drill } from '#judge/measure/measure.ts'
@@ -11,7 +12,7 @@ import { type Term, termsAt, termsOf } from '#judge/measure/metrics/roles.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { timedFaultOf } from '#judge/measure/incidents/causes.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
-import { cutOffSites, findMatches, type Line } from './logs.ts'
+import { cutOffSites, findMatches, type Line, membersOf } from './logs.ts'
 
 /** Roles are polled, so a change may be observed this much later. */
 export const pollLagMs = 1500
@@ -109,17 +110,18 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
   const { t0Ms } = cause
   const durationMs = durationOf(incident)
   const terms = termsOf(roles, cause.t0Ns)
+  const firstAckAfter = (ms: number): number | null => {
+    const { ackMs } = context.writes()
+    const atMs = ackMs[firstAfter(ackMs, ms, (candidateMs) => candidateMs - t0Ms)]
+    return atMs === undefined ? null : atMs - t0Ms
+  }
   const stackPhases = analysis.phases?.get(cause.id) ?? []
   let newPrimary = newPrimaryOf(context, incident, terms, durationMs)
   const promotion = stackPhases.find(({ promoted }) => promoted !== undefined)
   if (promotion !== undefined) {
     const { promoted, atMs } = promotion
     const beganMs = stackPhases[stackPhases.indexOf(promotion) - 1]?.atMs ?? 0
-    const usedAtMs =
-      context
-        .writes()
-        .ackMs.map((ackMs) => ackMs - t0Ms)
-        .find((ackMs) => ackMs > beganMs) ?? null
+    const usedAtMs = firstAckAfter(beganMs)
     newPrimary = { service: promoted!, atMs: Math.min(atMs, usedAtMs ?? Infinity), usedAtMs, isResumed: false }
   } else if (stackPhases.length > 0 && firstAck !== null) {
     const usedAtMs = firstAck.doneMs - t0Ms
@@ -140,11 +142,14 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
   const isStuck =
     (healMs <= durationMs || !hasEnded) &&
     (!canFailOver || (newPrimary?.atMs ?? Infinity) > limitMs) &&
-    !context.writes().ackMs.some((atMs) => atMs - t0Ms > Math.max(limitMs / 2, limitMs - 2000) && atMs - t0Ms < limitMs)
+    (firstAckAfter(Math.max(limitMs / 2, limitMs - 2000)) ?? Infinity) >= limitMs
 
   const linesBetween = (fromMs: number, toMs: number): readonly Line[] =>
     observations.lines
-      .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
+      .slice(
+        firstIndex(observations.lines.length, (index) => observations.lines[index]!.atMs >= fromMs),
+        firstAfter(observations.lines, toMs, ({ atMs }) => atMs),
+      )
       .map((line) => ({ ...line, atMs: line.atMs - t0Ms }))
   const lines = linesBetween(t0Ms, Math.max(untilMs, t0Ms + durationMs))
   const faults = faultSpans(context.record).filter(({ fromMs }) => fromMs >= t0Ms && fromMs <= cause.lastMs)
@@ -192,9 +197,7 @@ const failoverWords =
 
 /** Selects the new lines that name a member or use the vocabulary of failovers. */
 export function relevantLines({ context, lines }: Pick<Outage, 'context' | 'lines'>): readonly Line[] {
-  const members = new Set(
-    context.record.samples.flatMap((sample) => sample.members ?? []).map(({ service }) => service),
-  )
+  const members = membersOf(context.record)
   return lines.filter(
     ({ isNew, text }) => isNew && (failoverWords.test(text) || text.split(/[^\w-]/).some((word) => members.has(word))),
   )

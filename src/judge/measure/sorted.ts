@@ -16,12 +16,43 @@ export function firstAfter<Item>(sorted: readonly Item[], ms: number, timeOf: (i
   return firstIndex(sorted.length, (index) => timeOf(sorted[index] as Item) > ms)
 }
 
+/** The last item at or before a time. @param sorted in order of `timeOf` */
+export function lastUntil<Item>(sorted: readonly Item[], ms: number, timeOf: (item: Item) => number): Item | undefined {
+  return sorted[firstAfter(sorted, ms, timeOf) - 1]
+}
+
+/** Like `Array.find`, but begins at an index, without copying the rest of the list. */
+export function findFrom<Item>(
+  items: readonly Item[],
+  first: number,
+  matches: (item: Item) => boolean,
+): Item | undefined {
+  for (let index = first; index < items.length; index += 1) if (matches(items[index] as Item)) return items[index]
+  return undefined
+}
+
+/** Like `Array.findLast`, but begins before an index, without copying the list. */
+export function findLastBefore<Item>(
+  items: readonly Item[],
+  end: number,
+  matches: (item: Item) => boolean,
+): Item | undefined {
+  for (let index = end - 1; index >= 0; index -= 1) if (matches(items[index] as Item)) return items[index]
+  return undefined
+}
+
 export function firstAbove(sorted: ArrayLike<number>, value: number): number {
   return firstIndex(sorted.length, (index) => sorted[index]! > value)
 }
 
 export function firstAtOrAbove(sorted: ArrayLike<number>, value: number): number {
   return firstIndex(sorted.length, (index) => sorted[index]! >= value)
+}
+
+/** Replaces each value with the highest one up to it. */
+export function runningMaximum(values: readonly number[]): readonly number[] {
+  let highest = Number.NEGATIVE_INFINITY
+  return values.map((value) => (highest = Math.max(highest, value)))
 }
 
 /** Keeps the items whose value exceeds that of all earlier items. */

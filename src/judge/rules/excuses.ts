@@ -3,8 +3,10 @@ import { isWithin, sinceMs, type Span, spanSince, touches } from '#schema/nanose
 import { isTimeout, tooManyRequests } from '#schema/load/operation.ts'
 import { formatMs } from '#schema/values.ts'
 import { isHostLoss } from '#schema/journal/journal.ts'
+import { memoize } from '#util/memoize.ts'
 import { describeExternalFault } from '../measure/format.ts'
 import { faultSpans } from '../measure/history/fault-spans.ts'
+import { inFlightDuring } from '../measure/history/in-flight.ts'
 import type { ClientOperation } from '../measure/history/operations.ts'
 import { failsAfterServing, isOutageExplained } from '../measure/incidents/breakdowns.ts'
 import type { Drill } from '../measure/measure.ts'
@@ -12,6 +14,12 @@ import type { DrillRecord } from '../measure/record.ts'
 import { reduceLoadHint } from '../measure/uncertainty/starvation.ts'
 import { policy } from '../policy.ts'
 import type { Excuse, Miss } from './rule.ts'
+
+/** The scheduled times of the requests that the app's rate limit rejected. */
+const rateLimitedTimesOf = memoize(({ operations, originNs }: DrillRecord): ReadonlySet<number> => {
+  const rejected = operations.filter(({ status }) => status === tooManyRequests)
+  return new Set(rejected.map(({ intendedNs }) => sinceMs(originNs, intendedNs)))
+})
 
 interface ExcuseDefinition {
   readonly summary: string
@@ -117,8 +125,7 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
     summary: 'The requests that failed were answered with status 429.',
     explain(miss, { context: { record, operations } }) {
       if (miss.kind === 'event') return null
-      const rejected = record.operations.filter(({ status }) => status === tooManyRequests)
-      const rejectedMs = new Set(rejected.map(({ intendedNs }) => sinceMs(record.originNs, intendedNs)))
+      const rejectedMs = rateLimitedTimesOf(record)
       // A fault may have begun an outage that the rate limit then prolonged, so examine only the end of the miss.
       const overdue = {
         ...miss,
@@ -127,7 +134,9 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
       const failed =
         miss.kind === 'operations'
           ? miss.operations
-          : operations.filter(({ outcome, intendedMs }) => outcome !== 'ok' && isWithin(intendedMs, overdue))
+          : inFlightDuring(operations, overdue).filter(
+              ({ outcome, intendedMs }) => outcome !== 'ok' && isWithin(intendedMs, overdue),
+            )
       const remaining = failed.filter(({ intendedMs }) => !rejectedMs.has(intendedMs))
       const isExplained = miss.kind === 'operations' ? miss.isTolerable(remaining) : remaining.length === 0
       if (!isExplained || remaining.length === failed.length) return null

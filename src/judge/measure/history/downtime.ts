@@ -5,6 +5,7 @@ import { isWithin, sinceMsOrNever, type Span, spanSince } from '#schema/nanoseco
 import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
 import { type ClientOperation, isAnsweredRead } from './operations.ts'
+import { inFlightDuring } from './in-flight.ts'
 
 type History = Readonly<{ record: DrillRecord; operations: readonly ClientOperation[] }>
 
@@ -20,7 +21,7 @@ export function hasCachedReads(history: History, fault: FaultRecord): boolean {
   if (!isOfDatabase(fault)) return false
   if (history.record.stack.isAvailabilityOnly || fault.mode === undefined || fault.mode === 'read-only') return false
   const { fromMs, toMs } = downtimeOf(history, fault)
-  return history.operations.some(
+  return inFlightDuring(history.operations, { fromMs, toMs }).some(
     (operation) =>
       isAnsweredRead(operation) && !operation.stale && operation.intendedMs > fromMs && operation.doneMs < toMs,
   )
@@ -61,7 +62,8 @@ export function bypassDatabase(sent: readonly ClientOperation[], backMs: number)
 /** The operations of the second half of the downtime. Earlier ones may be answered from a brief cache. */
 export function sentWhileDown(history: History, fault: FaultRecord, operations = history.operations) {
   const { fromMs, toMs } = downtimeOf(history, fault)
-  return operations.filter(({ sentMs }) => isWithin(sentMs, { fromMs: (fromMs + toMs) / 2, toMs }))
+  const secondHalf = { fromMs: (fromMs + toMs) / 2, toMs }
+  return inFlightDuring(operations, secondHalf).filter(({ sentMs }) => isWithin(sentMs, secondHalf))
 }
 
 /**

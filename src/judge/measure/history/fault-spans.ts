@@ -2,6 +2,7 @@
 import { allLeaves, timedFaultIds } from '#schema/runbook/runbook-steps.ts'
 import { type FaultRecord, isUnproven, ownRestartNs, storeReturnNs } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
+import { memoize } from '#util/memoize.ts'
 import type { DrillRecord } from '../record.ts'
 
 export interface FaultEnd {
@@ -48,7 +49,7 @@ export function returnNsOf(fault: FaultRecord): string | null {
 }
 
 /** Returns the end times of all faults that ended during the drill. */
-export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
+export const faultEnds = memoize((record: DrillRecord): readonly FaultEnd[] => {
   const leafOfHeal = new Map(
     allLeaves(record.runbook).flatMap(({ at, step }) => (step.heal === undefined ? [] : [[step.heal, at] as const])),
   )
@@ -63,7 +64,7 @@ export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
     const fromMs = Math.min(...ends.map(at))
     return [{ fault, fromMs, toMs: Math.max(fromMs, fault.healedNs === null ? fromMs : at(fault.healedNs)) }]
   })
-}
+})
 
 /**
  * The time at which the heal of an emulated failover began, if that was after the load had ended; otherwise Infinity.

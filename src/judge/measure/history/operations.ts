@@ -5,6 +5,7 @@ import type { Area } from '#schema/topology/sites.ts'
 import type { FinalReads } from '#schema/record/final-reads.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
+import { inFlightDuring } from './in-flight.ts'
 
 /** One client operation. Times in ms since the drill's origin. */
 export interface ClientOperation extends Readonly<
@@ -93,7 +94,7 @@ export function failuresIn(
   p99Ms: number,
 ): readonly ClientOperation[] {
   const span = { fromMs, toMs: nextMs }
-  return operations
+  return inFlightDuring(operations, span)
     .filter(({ outcome, shed, intendedMs }) => outcome !== 'ok' && !shed && intendedMs < untilMs)
     .filter((operation) => isWithin(outcomeTimeMs(operation, p99Ms), span))
 }

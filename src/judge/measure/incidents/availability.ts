@@ -5,6 +5,7 @@ import { isLate } from '../history/collection.ts'
 import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import { AvailabilitySeries, type StatedHypothesis, thresholdsOf } from './windows.ts'
 import { type FailureRun, failureRuns, failWhileStuck, isCoincidence } from './stuck-clients.ts'
+import { lastUntil } from '../sorted.ts'
 
 export interface AreaAvailability {
   /** The operations that decide when the area was down. Excludes the sporadic ones. */
@@ -70,7 +71,7 @@ export function observeAvailability(
   const runs = streams.flatMap((stream) => failureRuns(stream, causes, thresholds.successRate))
   const all = failWhileStuck(timely, runs)
   const byCause = Map.groupBy(all, (operation) =>
-    causes.findLast(({ t0Ms }) => t0Ms <= outcomeTimeMs(operation, thresholds.p99Ms)),
+    lastUntil(causes, outcomeTimeMs(operation, thresholds.p99Ms), ({ t0Ms }) => t0Ms),
   )
   const sporadic = [...byCause].flatMap(([cause, causeOperations]) => {
     // Even a single error right after a fault is an effect of the fault, and so is not sporadic.

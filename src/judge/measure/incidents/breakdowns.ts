@@ -3,8 +3,9 @@ import type { FaultRecord, IncidentCause } from '#schema/journal/journal.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { isWithin, type Span } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
-import { type ClientOperation, isInstantError, outcomeTimeMs } from '../history/operations.ts'
-import { firstAbove } from '../sorted.ts'
+import { type ClientOperation, isBadOperation, isInstantError, outcomeTimeMs } from '../history/operations.ts'
+import { inFlightDuring } from '../history/in-flight.ts'
+import { firstAbove, runningMaximum } from '../sorted.ts'
 import { type FaultEnd, faultEnds, type FaultSpan, faultSpans } from '../history/fault-spans.ts'
 import { type Cause, observedCause } from './causes.ts'
 import type { MeasurementContext } from './context.ts'
@@ -57,11 +58,10 @@ function operationsInPeriod(
   area: Area,
   { fromMs, toMs, isLast }: QuietPeriod,
 ): readonly ClientOperation[] {
-  return (availability.get(area)?.series.operations ?? []).filter((operation) => {
-    const { intendedMs } = operation
-    if (intendedMs < fromMs || intendedMs >= toMs) return false
-    return isCounted(operation) && (isLast || outcomeTimeMs(operation, thresholds.p99Ms) < toMs)
-  })
+  const operations = availability.get(area)?.series.within({ fromMs, toMs }) ?? []
+  return operations.filter(
+    (operation) => isCounted(operation) && (isLast || outcomeTimeMs(operation, thresholds.p99Ms) < toMs),
+  )
 }
 
 function breakdownsIn(context: MeasurementContext, area: Area, zone: QuietPeriod): readonly Breakdown[] {
@@ -90,9 +90,7 @@ function suspectAt(atMs: number, { ends, inForce }: CandidateCauses) {
 /** Returns the operations that overlap none of `spans`, which must be sorted by start time. */
 function undisturbed(operations: readonly ClientOperation[], spans: readonly Span[]): readonly ClientOperation[] {
   const begins = spans.map(({ fromMs }) => fromMs)
-  // Running maximum of the end times.
-  let latestMs = Number.NEGATIVE_INFINITY
-  const ends = spans.map(({ toMs }) => (latestMs = Math.max(latestMs, toMs)))
+  const ends = runningMaximum(spans.map(({ toMs }) => toMs))
   return operations.filter(({ intendedMs, doneMs }) => {
     const endMs = ends[firstAbove(begins, doneMs) - 1]
     return endMs === undefined || endMs < intendedMs
@@ -115,9 +113,7 @@ export function endsInOutage({ availability, load }: MeasurementContext, area: A
  */
 export function failsAfterServing({ availability, isCounted }: MeasurementContext, span: Span): boolean {
   return [...availability.values()].some(({ series }) => {
-    const operations = series.operations.filter(
-      (operation) => isCounted(operation) && isWithin(operation.intendedMs, span),
-    )
+    const operations = series.within(span).filter(isCounted)
     const firstSuccessesMs = [...Map.groupBy(operations, requestOf).values()].map(
       (own) => own.find(({ outcome }) => outcome === 'ok')?.doneMs ?? Infinity,
     )
@@ -136,8 +132,8 @@ export function isOutageExplained(
   isExplained: (operation: ClientOperation) => boolean,
 ): boolean {
   const bad = [...availability.values()]
-    .flatMap(({ series }) => series.bad().filter(isCounted))
-    .filter(({ intendedMs }) => isWithin(intendedMs, span))
+    .flatMap(({ series }) => inFlightDuring(series.bad(), span))
+    .filter((operation) => isWithin(operation.intendedMs, span) && isCounted(operation))
   const unexplained = bad.filter((operation) => !isExplained(operation))
   const isNoise = (rest: readonly ClientOperation[]): boolean =>
     rest.filter(({ outcome }) => outcome !== 'ok').length < policy.minFailures &&
@@ -158,13 +154,14 @@ export interface NoisyArea {
   readonly slow: number
 }
 
-/** An area's operations outside incidents, faults and heals, without the sporadic ones. */
-function quietOperations(context: MeasurementContext, incidents: readonly ObservedIncident[], area: Area) {
-  const { record } = context
+/** An area's bad operations outside incidents, faults and heals, without the sporadic ones. */
+function quietErrors(context: MeasurementContext, incidents: readonly ObservedIncident[], area: Area) {
+  const { record, thresholds } = context
   const suspects = { ends: faultEnds(record), inForce: faultSpans(record, true), originNs: record.originNs }
   return quietPeriods(context, incidents, area).flatMap((zone) =>
-    operationsInPeriod(context, area, zone).filter(({ intendedMs }) => {
-      const { end, during } = suspectAt(intendedMs, suspects)
+    operationsInPeriod(context, area, zone).filter((operation) => {
+      if (!isBadOperation(operation, thresholds.p99Ms)) return false
+      const { end, during } = suspectAt(operation.intendedMs, suspects)
       return end === undefined && during === undefined
     }),
   )
@@ -178,7 +175,7 @@ export function noisyAreas(context: MeasurementContext, incidents: readonly Obse
   const { availability, thresholds, disturbed, causes, endsMs, load, isCounted } = context
   const changesMs = [...causes.map(({ t0Ms }) => t0Ms), ...endsMs].sort((left, right) => left - right)
   const whileAvailable = [...availability].map(([area, { series, sporadic }]) => {
-    const quiet = new Set(quietOperations(context, incidents, area))
+    const quiet = new Set(quietErrors(context, incidents, area))
     const own = series.operations.filter((operation, index) => !series.isBad(index) || quiet.has(operation))
     return [...own, ...sporadic].filter(
       (operation) => isCounted(operation) && operation.intendedMs >= load.fromMs + policy.warmUpMs,

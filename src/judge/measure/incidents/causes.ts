@@ -6,6 +6,7 @@ import { trafficKinds } from '#schema/steering/commands.ts'
 import { titleOf } from '#schema/runbook/titles.ts'
 import { isWithin, sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import { allLeaves, type LeafStep, methodLeaves } from '#schema/runbook/runbook-steps.ts'
+import { memoize } from '#util/memoize.ts'
 import { policy } from '../../policy.ts'
 import type { History } from '../history/history.ts'
 import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
@@ -260,9 +261,13 @@ export function causesOf(history: History): readonly Cause[] {
   return withUniqueIds(all.toSorted((left, right) => left.t0Ms - right.t0Ms))
 }
 
+const faultLeavesOf = memoize(({ runbook }: DrillRecord) =>
+  Map.groupBy(methodLeaves(runbook), ({ step }) => step.fault?.id),
+)
+
 /** The runbook's definition of a fault; undefined if no `fault` step caused it. */
-export function specOf({ runbook }: DrillRecord, { id, outside }: FaultRecord): FaultSpec | undefined {
-  return outside ? undefined : methodLeaves(runbook).find(({ step }) => step.fault?.id === id)?.step.fault
+export function specOf(record: DrillRecord, { id, outside }: FaultRecord): FaultSpec | undefined {
+  return outside ? undefined : faultLeavesOf(record).get(id)?.[0]?.step.fault
 }
 
 /** The last of the candidate faults that belongs to the cause. */

@@ -1,8 +1,9 @@
 // Finds the first write after an incident: the first ack in a new epoch or, without epochs, after an interruption.
+import { memoize } from '#util/memoize.ts'
 import { policy } from '../../policy.ts'
 import { measuredTiming, type Timing } from '../timing.ts'
-import { isAcked, isBadOperation, type AckedWrite, type ClientOperation } from '../history/operations.ts'
-import { firstAbove, firstAfter } from '../sorted.ts'
+import { epochOf, isAcked, isBadOperation, type AckedWrite, type ClientOperation } from '../history/operations.ts'
+import { findFrom, firstAbove, firstAfter } from '../sorted.ts'
 import type { Cause } from './causes.ts'
 import type { MeasurementContext, Writes } from './context.ts'
 import { percentile } from './windows.ts'
@@ -26,9 +27,11 @@ export function firstWrite(
   untilMs = Number.POSITIVE_INFINITY,
 ): FirstWrite | null {
   // Skip writes acked by t0, because they were necessarily sent before it.
-  const ack = acks
-    .slice(firstAfter(acks, t0Ms, ({ doneMs }) => doneMs))
-    .find((candidate) => candidate.doneMs > untilMs || (isNew(candidate) && candidate.sentMs > t0Ms))
+  const ack = findFrom(
+    acks,
+    firstAfter(acks, t0Ms, ({ doneMs }) => doneMs),
+    (candidate) => candidate.doneMs > untilMs || (isNew(candidate) && candidate.sentMs > t0Ms),
+  )
   if (ack === undefined || ack.doneMs > untilMs) return null
   // The last earlier write without a new ack gives the lower bound.
   const sentMsOf = ({ sentMs }: ClientOperation): number => sentMs
@@ -45,28 +48,45 @@ function nextCauseMs({ causes }: MeasurementContext, served: FirstWrite | null):
   return causes.find(({ t0Ms }) => served !== null && t0Ms > served.ack.doneMs)?.t0Ms ?? Number.POSITIVE_INFINITY
 }
 
+const lastAckOfEachEpoch = memoize((acks: readonly AckedWrite[]): readonly AckedWrite[] => [
+  ...new Map(acks.map((ack) => [epochOf(ack), ack])).values(),
+])
+
 function scopeByEpoch(context: MeasurementContext, { t0Ms, lastMs }: Cause): IncidentScope {
   const { epochs, writes } = context
   const epochAt = (atMs: number): number => epochs[firstAfter(epochs, atMs, ({ fromMs }) => fromMs) - 1]?.epoch ?? 0
   const current = epochAt(t0Ms)
-  const asBefore = firstWrite(writes(), { t0Ms, isNew: ({ epoch }) => (epoch ?? 0) <= current })
+  const isOld = (ack: AckedWrite): boolean => epochOf(ack) <= current
+  const lastOldMs = Math.max(
+    ...lastAckOfEachEpoch(writes().acks)
+      .filter(isOld)
+      .map(({ doneMs }) => doneMs),
+  )
+  const asBefore = firstWrite(writes(), { t0Ms, isNew: isOld }, lastOldMs)
   const own = epochAt(nextCauseMs(context, asBefore))
   const isInterrupted =
-    own > current && !context.acks.some(({ epoch }) => (epoch ?? 0) > current && (epoch ?? 0) <= own)
+    own > current &&
+    !lastAckOfEachEpoch(context.acks)
+      .map(epochOf)
+      .some((epoch) => epoch > current && epoch <= own)
   const newest = isInterrupted ? Number.POSITIVE_INFINITY : own
   const isNew = ({ epoch }: Pick<AckedWrite, 'epoch'>): boolean => epoch !== null && epoch > current && epoch <= newest
   return { t0Ms, lastMs, isNew, changedMs: epochs.find(isNew)?.fromMs ?? Number.POSITIVE_INFINITY }
 }
 
+const medianLatencyMs = memoize(
+  ({ acks }: Writes): number =>
+    percentile(
+      acks.map(({ sentMs, doneMs }) => doneMs - sentMs),
+      0.5,
+    ) ?? 0,
+)
+
 /** Writes can succeed after t0, until the fault takes effect. Returns the time at which they stopped, or Infinity. */
 function interruptionMs(context: MeasurementContext, { t0Ms, lastMs, widthMs }: Cause): number {
   const { endsMs, load, thresholds } = context
   const writes = context.writes()
-  const latencies = writes.acks.map(({ sentMs, doneMs }) => doneMs - sentMs)
-  const minWaitMs = Math.max(
-    policy.minInterruptionMs,
-    policy.interruptionLatencyFactor * (percentile(latencies, 0.5) ?? 0),
-  )
+  const minWaitMs = Math.max(policy.minInterruptionMs, policy.interruptionLatencyFactor * medianLatencyMs(writes))
   const appliedMs = lastMs + widthMs
   const untilMs = Math.min(
     appliedMs + policy.stableRecoveryMs,
@@ -74,7 +94,8 @@ function interruptionMs(context: MeasurementContext, { t0Ms, lastMs, widthMs }: 
     ...endsMs.filter((at) => at >= lastMs + policy.windowMs),
   )
   const sentAfter = (ms: number): number => firstAfter(writes.sent, ms, ({ sentMs }) => sentMs)
-  const points = [t0Ms, ...writes.ackMs.slice(firstAbove(writes.ackMs, t0Ms))]
+  // An interruption must begin by `untilMs`, so only the first ack after that time is needed, as the end of one.
+  const points = [t0Ms, ...writes.ackMs.slice(firstAbove(writes.ackMs, t0Ms), firstAbove(writes.ackMs, untilMs) + 1)]
   const found = points.find((fromMs, index) => {
     const toMs = points[index + 1] ?? load.toMs
     const first = writes.sent[sentAfter(fromMs)]

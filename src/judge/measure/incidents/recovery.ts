@@ -5,13 +5,14 @@ import { policy } from '../../policy.ts'
 import { laterOf, lengthOf, measuredTiming, type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import { type AckedWrite, isAcked, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
-import { firstAfter } from '../sorted.ts'
+import { findFrom, findLastBefore, firstAfter } from '../sorted.ts'
 import type { Cause } from './causes.ts'
 import type { MeasurementContext } from './context.ts'
 import { firstWrite, type FirstWrite, incidentScope, type IncidentScope } from './first-write.ts'
 import { type Isolation, isolationIn } from './isolation.ts'
 import { type HealthyPeriod, restoredTiming, type AvailabilitySeries } from './windows.ts'
 import { awaitEveryGroup } from './stuck-clients.ts'
+import { inFlightDuring } from '../history/in-flight.ts'
 
 /** Candidate ends of the observation period (horizons), ascending. Service must recover and stay good until one of them. */
 function observationEnds(context: MeasurementContext, scope: IncidentScope): readonly number[] {
@@ -36,6 +37,7 @@ export function firstWriteOf(
   horizonMs: number,
   area?: Area,
 ): FirstWrite | null {
+  if (scope.changedMs === Infinity) return null
   return firstWrite(context.writes(area), scope, reaches(context, horizonMs))
 }
 
@@ -45,8 +47,8 @@ export function firstWriteOf(
  */
 function hasTried(context: MeasurementContext, area: Area, since: AckedWrite, horizonMs: number): boolean {
   const { sent } = context.writes(area)
-  const later = sent.slice(firstAfter(sent, since.doneMs, ({ sentMs }) => sentMs))
-  return later.some(({ intendedMs }) => intendedMs <= horizonMs)
+  const first = firstAfter(sent, since.doneMs, ({ sentMs }) => sentMs)
+  return findFrom(sent, first, ({ intendedMs }) => intendedMs <= horizonMs) !== undefined
 }
 
 interface Recovery {
@@ -65,13 +67,14 @@ interface RecoveryQuery {
 /** Narrows the start of a healthy period with the probe writes in its first window. */
 function refineWithProbes({ context, area, horizonMs }: RecoveryQuery, stretch: HealthyPeriod): HealthyPeriod {
   const { p99Ms } = context.thresholds
-  const probes = context.probes
+  const probes = inFlightDuring(context.probes, { fromMs: stretch.fromMs, toMs: stretch.fromMs + policy.windowMs })
     .filter(({ intendedMs }) => intendedMs > stretch.fromMs && intendedMs < stretch.fromMs + policy.windowMs)
     .filter((probe) => probe.area === area && outcomeTimeMs(probe, p99Ms) < horizonMs)
   const badMs = probes.filter((probe) => isBadOperation(probe, p99Ms)).map(({ intendedMs }) => intendedMs)
   const fromMs = Math.max(stretch.fromMs, ...badMs)
   // Probes that never failed do not show when reads recovered.
-  const previous = context.probes.findLast((probe) => probe.area === area && probe.intendedMs <= fromMs)
+  const scheduledCount = firstAfter(context.probes, fromMs, ({ intendedMs }) => intendedMs)
+  const previous = findLastBefore(context.probes, scheduledCount, (probe) => probe.area === area)
   if (previous === undefined || !isBadOperation(previous, p99Ms)) return stretch
   const { series } = context.availability.get(area)!
   const nextMs = series.operations[series.indexAt(fromMs, true)]?.startedMs ?? horizonMs
@@ -174,8 +177,8 @@ function withoutLaterOutages(context: MeasurementContext, area: Area, scope: Inc
     const untilMs = series.decidedUntil(t0Ms, next.t0Ms)
     if (backMs === t0Ms || backMs < untilMs) break
     const seen = [
-      ...series.operations.slice(series.indexAt(t0Ms), series.indexAt(untilMs)),
-      ...context.probes.filter(
+      ...series.within({ fromMs: t0Ms, toMs: untilMs }),
+      ...inFlightDuring(context.probes, { fromMs: t0Ms, toMs: untilMs }).filter(
         (probe) => probe.area === area && probe.intendedMs >= t0Ms && probe.intendedMs < untilMs,
       ),
     ]

@@ -70,6 +70,7 @@ export class AvailabilitySeries {
   /** Exclusive prefix sums. */
   readonly #ok: Uint32Array
   readonly #slow: Uint32Array
+  #bad: readonly ClientOperation[] | undefined
 
   /** @param operations the operations of one client area, in any order */
   constructor(operations: readonly ClientOperation[], thresholds: Thresholds) {
@@ -92,7 +93,8 @@ export class AvailabilitySeries {
   }
 
   bad(): readonly ClientOperation[] {
-    return this.operations.filter((_, index) => this.isBad(index))
+    this.#bad ??= this.operations.filter((_, index) => this.isBad(index))
+    return this.#bad
   }
 
   /** Whether the operations with indices in [first, end) meet the thresholds. */
@@ -114,6 +116,11 @@ export class AvailabilitySeries {
       .slice(from, this.indexAt(ms))
       .find((operation) => outcomeTimeMs(operation, p99Ms) >= ms)
     return undecided?.intendedMs ?? ms
+  }
+
+  /** The operations that were scheduled in the span. */
+  within({ fromMs, toMs }: Span): readonly ClientOperation[] {
+    return this.operations.slice(this.indexAt(fromMs), this.indexAt(toMs))
   }
 
   /** Index of the first operation scheduled at or after `ms`, or strictly after it if `after` is true. */

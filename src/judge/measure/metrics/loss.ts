@@ -9,6 +9,7 @@ import type { DrillRecord } from '../record.ts'
 import { lossOf, nameOfPlace } from '../workloads/account.ts'
 import { copyAgeMsOf } from '../workloads/files.ts'
 import { lossWindows } from './loss-windows.ts'
+import { findLastBefore, firstAfter } from '../sorted.ts'
 
 export interface LossReport {
   /** The store's name. */
@@ -32,10 +33,12 @@ function totalOf(windows: readonly LossWindow[]) {
 /**
  * The resolution of an RPO of zero: the longest replication lag that would also have lost none of the writes. A fault
  * that begins during an outage is ignored, because it has no recent write to lose.
+ * @param writes sorted by send time
  */
 function resolutionOf({ causes }: MeasurementContext, writes: readonly ClientOperation[]): number {
   const ages = causes.map(({ kind, t0Ms }) => {
-    const last = writes.findLast(({ doneMs }) => doneMs <= t0Ms)
+    const sentByT0 = firstAfter(writes, t0Ms, ({ sentMs }) => sentMs)
+    const last = findLastBefore(writes, sentByT0, ({ doneMs }) => doneMs <= t0Ms)
     return ['fault', 'outage', 'manual'].includes(kind) && last?.outcome === 'ok' ? t0Ms - last.sentMs : 0
   })
   return Math.max(0, ...ages)

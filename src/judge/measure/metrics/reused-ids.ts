@@ -1,4 +1,5 @@
 // Finds the IDs that were acknowledged for different writes.
+import { memoize } from '#util/memoize.ts'
 import { policy } from '../../policy.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { type AckedWrite, ackedWrites, toClientOperation } from '../history/operations.ts'
@@ -25,7 +26,7 @@ function isUsual(sample: readonly AckedWrite[], groups: readonly AckedWrite[][])
  * user.
  * @returns the writes of each reused ID in order of completion; null if the IDs do not identify writes
  */
-export function findReusedIds({ record, acks, causes }: MeasurementContext): readonly AckedWrite[][] | null {
+export const findReusedIds = memoize(({ record, acks, causes }: MeasurementContext): readonly AckedWrite[][] | null => {
   const markers = (record.markers ?? []).map((marker) => toClientOperation(marker, record.originNs))
   const writes = ackedWrites([...markers, ...acks]).filter(({ id }) => id !== null)
   const baseline = writes.filter(({ doneMs }) => doneMs < (causes[0]?.t0Ms ?? Infinity))
@@ -37,7 +38,7 @@ export function findReusedIds({ record, acks, causes }: MeasurementContext): rea
   // Omit the IDs that are shared only by writes of earlier cases, because those cases have already reported them.
   const own = new Set(acks)
   return sharing(writes, isPerClient ? inArea : anywhere).filter((group) => group.some((write) => own.has(write)))
-}
+})
 
 /**
  * Whether the app may number its IDs separately for each login: all writes in the group were stored, and each came from

@@ -3,10 +3,12 @@ import { isDeepStrictEqual } from 'node:util'
 import type { RoleChange } from '#schema/journal/diagnosis.ts'
 import { formatMs } from '#schema/values.ts'
 import { isWithin, sinceMs, sortByTime, type Span } from '#schema/nanoseconds.ts'
+import { memoize } from '#util/memoize.ts'
 import { policy } from '../../policy.ts'
 import { firstFaultOf } from '../format.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
+import { findFrom, findLastBefore, firstAfter } from '../sorted.ts'
 
 /** A `resumed` member has the role that it had before it became unreachable. */
 const roleByEvent = new Map([
@@ -24,17 +26,20 @@ export function promotionTimes({ events, originNs }: DrillRecord): readonly numb
  * Lists each member's changes of role. Merges the periodic samples, which exist for every kind of role probe, with the
  * events from the load clients' probes, whose times are more precise.
  */
-export function roleChangesOf({ events, samples, stack }: DrillRecord): readonly RoleChange[] {
+export const roleChangesOf = memoize(({ events, samples, stack }: DrillRecord): readonly RoleChange[] => {
   if (!stack.hasPrimary) return []
   const reported = events.flatMap(({ atNs, source, kind, detail = {} }) => {
     const role = roleByEvent.get(kind)
     if (source !== 'client' || role === undefined) return []
     return { atNs, service: String(detail['service']), region: String(detail['region']), role }
   })
-  const isNearEvent = ({ atNs, service }: RoleChange): boolean =>
-    reported.some(
-      (event) => event.service === service && Math.abs(sinceMs(BigInt(atNs), event.atNs)) < policy.roleSampleErrorMs,
-    )
+  const eventsByService = Map.groupBy(sortByTime(reported), ({ service }) => service)
+  const isNearEvent = ({ atNs, service }: RoleChange): boolean => {
+    const own = eventsByService.get(service) ?? []
+    const offsetMs = (event: RoleChange): number => sinceMs(BigInt(atNs), event.atNs)
+    const nearest = own[firstAfter(own, -policy.roleSampleErrorMs, offsetMs)]
+    return nearest !== undefined && offsetMs(nearest) < policy.roleSampleErrorMs
+  }
   const sampled = samples.flatMap(({ atNs, members = [] }, index) =>
     members
       .map(({ service, region, role }) => ({ atNs, service, region, role: role === 'down' ? 'unreachable' : role }))
@@ -51,7 +56,7 @@ export function roleChangesOf({ events, samples, stack }: DrillRecord): readonly
     if (role !== 'unreachable') lastClaimed.set(service, role)
   }
   return changes
-}
+})
 
 /** A period in which a member claimed to be primary. */
 export interface Term extends Span {
@@ -64,8 +69,8 @@ export interface Term extends Span {
 export function termsOf(roles: readonly RoleChange[], zeroNs: bigint): readonly Term[] {
   return roles.flatMap(({ atNs, service, region, role }, index) => {
     if (role !== 'primary') return []
-    const next = roles.slice(index + 1).find((change) => change.service === service)
-    const last = roles.slice(0, index).findLast((change) => change.service === service && change.role !== 'unreachable')
+    const next = findFrom(roles, index + 1, (change) => change.service === service)
+    const last = findLastBefore(roles, index, (change) => change.service === service && change.role !== 'unreachable')
     const toMs = next === undefined ? Infinity : sinceMs(zeroNs, next.atNs)
     return { service, region, fromMs: sinceMs(zeroNs, atNs), toMs, isResumed: last?.role === 'primary' }
   })

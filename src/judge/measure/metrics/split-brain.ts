@@ -5,16 +5,20 @@ import type { History } from '../history/history.ts'
 import { type AckedWrite, epochOf } from '../history/operations.ts'
 import type { Cause } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
-import { increasing } from '../sorted.ts'
+import { firstAfter, increasing } from '../sorted.ts'
 import { promotionTimes } from './roles.ts'
 
 /**
  * The acks of an old epoch for writes that were sent after the new epoch's first ack. An earlier write does not count,
  * because its response may simply have been delayed.
+ * @param acks in order of completion
  */
 export function supersededAcks(acks: readonly AckedWrite[]): readonly AckedWrite[] {
   const firstAcks = increasing(acks, epochOf)
-  return acks.filter((ack) => firstAcks.some((first) => epochOf(first) > epochOf(ack) && first.doneMs < ack.sentMs))
+  return acks.filter((ack) => {
+    const successor = firstAcks[firstAfter(firstAcks, epochOf(ack), epochOf)]
+    return successor !== undefined && successor.doneMs < ack.sentMs
+  })
 }
 
 /**

@@ -2,6 +2,7 @@
 // power loss would destroy.
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
+import { inFlightDuring } from '../history/in-flight.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { compareSurvivorReads } from './loss.ts'
 
@@ -9,7 +10,8 @@ import { compareSurvivorReads } from './loss.ts'
 function didSurvivorsSuffice(context: MeasurementContext, { id, lastNs, endedNs, healBeganNs }: FaultRecord): boolean {
   const fromMs = sinceMs(context.record.originNs, lastNs)
   const toMs = sinceMs(context.record.originNs, endedNs ?? healBeganNs ?? lastNs)
-  if (!context.acks.some(({ sentMs, doneMs }) => sentMs > fromMs && doneMs < toMs)) return false
+  const acks = inFlightDuring(context.acks, { fromMs, toMs })
+  if (!acks.some(({ sentMs, doneMs }) => sentMs > fromMs && doneMs < toMs)) return false
   return compareSurvivorReads(context).some(
     ({ faults, checked, missing, missingAtEnd }) => faults.includes(id) && checked > 0 && missing === missingAtEnd,
   )

@@ -1,6 +1,7 @@
 // Finds the services that are in use, and so the faults that have tested something.
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import { loadClients } from '#schema/record/traffic.ts'
+import { memoize } from '#util/memoize.ts'
 import { callersIn, DependencyMap, edgesOf, intervalMs } from './dependencies.ts'
 import { disturbanceOf, type ServiceRecord } from './symptom.ts'
 
@@ -8,7 +9,7 @@ import { disturbanceOf, type ServiceRecord } from './symptom.ts'
  * The services that neither the load nor a scheduler used. Null if that is unknown, because some traffic was not
  * counted.
  */
-export function findUnexercised(record: ServiceRecord): readonly string[] | null {
+export const findUnexercised = memoize((record: ServiceRecord): readonly string[] | null => {
   const { services, traffic = [] } = record.evidence
   if (services === undefined || traffic.some(({ endsMs }) => endsMs.length === 0)) return null
   const { observed } = services
@@ -37,7 +38,7 @@ export function findUnexercised(record: ServiceRecord): readonly string[] | null
   return services.services
     .map(({ name }) => name)
     .filter((name) => isCounted(name) && !map.peersOf(name).some((peer) => exercised.includes(peer)))
-}
+})
 
 /**
  * Like `findUnexercised`, but omits the standby of each service, because a request that exercises a standby exercises
@@ -53,6 +54,20 @@ export function findUnexercisedOriginals(record: ServiceRecord): readonly string
  * Null if that is unknown.
  */
 export function isExercised(record: ServiceRecord, name: string): boolean | null {
+  const idle = findUnexercised(withoutReplicationOf(record)(name))
+  return idle && !idle.includes(name)
+}
+
+/** Keeps its results, so that `findUnexercised` finds them in its cache. */
+const withoutReplicationOf = memoize((record: ServiceRecord) => {
+  const byName = new Map<string, ServiceRecord>()
+  return (name: string): ServiceRecord => {
+    if (!byName.has(name)) byName.set(name, withoutReplicationBy(record, name))
+    return byName.get(name)!
+  }
+})
+
+function withoutReplicationBy(record: ServiceRecord, name: string): ServiceRecord {
   const { services, traffic = [] } = record.evidence
   const productOf = (service: string) => services?.services.find((candidate) => candidate.name === service)?.product
   const product = productOf(name)
@@ -62,8 +77,7 @@ export function isExercised(record: ServiceRecord, name: string): boolean | null
     ...observed,
     flows: observed.flows.filter(({ callee }) => !isReplication(observed.caller, callee)),
   }))
-  const idle = findUnexercised({ ...record, evidence: { ...record.evidence, traffic: withoutReplication } })
-  return idle && !idle.includes(name)
+  return { ...record, evidence: { ...record.evidence, traffic: withoutReplication } }
 }
 
 /** The entries of `accept.dependencies` that cover all traffic to a service. */

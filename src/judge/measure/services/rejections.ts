@@ -15,6 +15,7 @@ import { messageOfLine, mostTelling } from './error-lines.ts'
 import { type Burst, countLines, isAccepted, kindsOf, type LogKind, searchIn, templatesOf } from './log-kinds.ts'
 import { disturbanceOf } from './symptom.ts'
 import { withoutCrawl } from './without-crawl.ts'
+import { inFlightDuring } from '../history/in-flight.ts'
 
 /** It lasts from the first to the last line with which a request failed. */
 export interface Rejection extends Span {
@@ -64,7 +65,7 @@ function returnsOf({ originNs, faults }: DrillRecord, service: string): readonly
  */
 function matchFailures(testimony: Testimony, period: Span, allFailures: readonly ClientOperation[]): Rejection[] {
   const { service, kinds, usualRate } = testimony
-  const failures = allFailures.filter(({ sentMs }) => isWithin(sentMs, period))
+  const failures = inFlightDuring(allFailures, period).filter(({ sentMs }) => isWithin(sentMs, period))
   const isCauseOf = ([atMs]: Burst, { doneMs }: ClientOperation): boolean =>
     isWithin(doneMs, { fromMs: atMs - policy.logClockErrorMs, toMs: atMs + policy.rejectionLagMs })
   const bursts = kinds.flatMap((kind) => burstsIn(kind.bursts, period))

@@ -15,6 +15,7 @@ import type { MeasurementContext } from '../incidents/context.ts'
 import { coveredMs } from '../span.ts'
 import { type Observation, observeClients } from './clients.ts'
 import { predictUniform, summarize, unknownTime } from './curve.ts'
+import { excerptOf } from './excerpt.ts'
 
 /** `operations` has only those that the steered `areas` sent. */
 type Context = MeasurementContext & { readonly settings: SteeringSettings; readonly areas: readonly Area[] }
@@ -23,7 +24,17 @@ type AgentEvent = TimelineEvent & { readonly ms: number }
 /** The times at which the DNS answers changed, for reads and for writes; null if no recovery curve can be predicted. */
 type AnswerChanges = Readonly<Record<'reads' | 'writes', SteeringTime | null>>
 
-function observeFault({ record, causes, load, operations, thresholds: { p99Ms } }: Context, cause: Cause): Observation {
+/** The start of the first fault after a time, or else the end of the load. */
+function nextFaultMs({ causes, load }: Context, afterMs: number): number {
+  return causes.find((cause) => cause.t0Ms > afterMs && isFault(cause))?.t0Ms ?? load.toMs
+}
+
+function observeFault(context: Context, cause: Cause): Observation {
+  const {
+    record,
+    operations,
+    thresholds: { p99Ms },
+  } = context
   const fromMs = cause.t0Ms
   // A crash can be healed before its effects are over, so its heal ends the observation only after a quiet window.
   const isQuietAt = (ms: number): boolean =>
@@ -35,8 +46,7 @@ function observeFault({ record, causes, load, operations, thresholds: { p99Ms } 
   const own = faultSpans(record).filter(
     (span) => span.fromMs >= fromMs && span.fromMs <= cause.lastMs && (!span.fault.momentary || isQuietAt(span.toMs)),
   )
-  const next = causes.find((cause) => cause.t0Ms > fromMs && isFault(cause))
-  const toMs = Math.min(next?.t0Ms ?? load.toMs, ...own.map((span) => span.toMs))
+  const toMs = Math.min(nextFaultMs(context, fromMs), ...own.map((span) => span.toMs))
   // Count a success only if it began after the fault and ended before the heal, so that it was served during the fault.
   const isInside = (operation: ClientOperation): boolean =>
     operation.outcome === 'ok'
@@ -71,8 +81,9 @@ function agentReactions(context: Context, observation: Observation, isFault: boo
   const { record, settings, areas, operations } = context
   const { fromMs, toMs, failing, isInside } = observation
   const events = record.events
+    .filter(({ source }) => source === 'steering')
     .map((event) => ({ ...event, ms: sinceMs(record.originNs, event.atNs) - fromMs }))
-    .filter(({ source, ms, clockErrorMs = 0 }) => source === 'steering' && ms >= -clockErrorMs && ms < toMs - fromMs)
+    .filter(({ ms, clockErrorMs = 0 }) => ms >= -clockErrorMs && ms < toMs - fromMs)
     .map((event) => ({ ...event, ms: Math.max(0, event.ms) }))
   // Ignore what an agent in a cut-off region reports about other regions: it considers them all down, but no client can
   // reach it.
@@ -159,8 +170,8 @@ function recoveries(
   ]
 }
 
-function measureChange(context: Context, cause: Cause): SteeringChange[] {
-  const { record, causes, load, operations, account, thresholds, stalled } = context
+function measureChange(whole: Context, cause: Cause): SteeringChange[] {
+  const { record, causes, load, account, thresholds, stalled } = whole
   const { kind, title, t0Ms: fromMs } = cause
   const t0Ns = cause.t0Ns.toString()
   const traffic = record.steps.find((step) => step.fromNs === t0Ns && step.traffic)?.traffic
@@ -168,6 +179,8 @@ function measureChange(context: Context, cause: Cause): SteeringChange[] {
     return []
   const nextMs = causes.find(({ t0Ms }) => t0Ms > fromMs)?.t0Ms ?? Infinity
   const untilMs = Math.min(nextMs, load.toMs)
+  const operations = excerptOf(whole.operations, { fromMs, toMs: traffic ? untilMs : nextFaultMs(whole, fromMs) })
+  const context = { ...whole, operations }
   const observation: Observation = traffic
     ? {
         fromMs,

@@ -9,6 +9,7 @@ import { policy } from '../../policy.ts'
 import type { Timing } from '../timing.ts'
 import { commandKind, specOf, timedFaultOf } from '../incidents/causes.ts'
 import { faultEnds } from '../history/fault-spans.ts'
+import { inFlightDuring } from '../history/in-flight.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import type { PlainIncident } from '../metrics/metrics.ts'
 import { promotionTimes } from '../metrics/roles.ts'
@@ -72,7 +73,7 @@ export function timeoutsOf(
 
 /** Whether a slow operation that was intended between these times succeeded only after them. */
 function hangsUntil({ operations, thresholds, isCounted }: MeasurementContext, fromMs: number, toMs: number): boolean {
-  return operations
+  return inFlightDuring(operations, { fromMs: toMs, toMs })
     .filter(({ intendedMs, doneMs }) => intendedMs > fromMs && intendedMs < toMs && doneMs > toMs)
     .filter(isCounted)
     .some(({ outcome, intendedMs, doneMs }) => outcome === 'ok' && doneMs - intendedMs > thresholds.p99Ms)

@@ -4,6 +4,7 @@ import { isBetween, sinceMs } from '#schema/nanoseconds.ts'
 import { methodLeaves, precedes } from '#schema/runbook/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
 import { faultEnds } from '../history/fault-spans.ts'
+import { inFlightDuring } from '../history/in-flight.ts'
 import { type Cause, commandKind, specOf } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import type { DrillRecord } from '../record.ts'
@@ -67,7 +68,7 @@ export function findDrillTime(
   }
   // t0 is the earliest time at which the fault can have taken effect.
   const firstBadMs = [...availability.values()].map(
-    ({ series }) => series.bad().find(({ doneMs }) => doneMs >= t0Ms)?.intendedMs ?? Infinity,
+    ({ series }) => inFlightDuring(series.bad(), { fromMs: t0Ms, toMs: t0Ms + widthMs })[0]?.intendedMs ?? Infinity,
   )
   return { heldMs: 0, overrunMs: Math.max(0, Math.min(widthMs, Math.min(...firstBadMs) - t0Ms), ...overruns) }
 }

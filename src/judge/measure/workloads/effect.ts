@@ -8,6 +8,7 @@ import { faultSpans, returnNsOf, timedFaults } from '../history/fault-spans.ts'
 import { type AckedWrite, isAcked } from '../history/operations.ts'
 import { type DrillRecord, faultBefore } from '../record.ts'
 import { latest, type Place, sortArrivals, timesOf, type Wait, writesIn } from './account.ts'
+import { firstAtOrAbove, runningMaximum } from '../sorted.ts'
 
 /** The place of the jobs. A broker may still redeliver a skipped job, so only the backlog shows that it is lost. */
 export interface EffectResult extends Place, Pick<EffectEvidence, 'backlog'> {
@@ -87,12 +88,18 @@ function outagesOf(record: DrillRecord, { unreadable }: EffectEvidence): readonl
 }
 
 function drainTimeOf(record: DrillRecord, waits: readonly Wait[]): EffectResult['drainTime'] {
+  const inOrder = waits.toSorted((left, right) => left.write.doneMs - right.write.doneMs)
+  const ackedMs = inOrder.map(({ write }) => write.doneMs)
+  const latestMs = {
+    absentMs: runningMaximum(inOrder.map(({ absentMs }) => absentMs)),
+    foundMs: runningMaximum(inOrder.map(({ foundMs }) => foundMs)),
+  }
   const drains = faultSpans(record)
     .filter(({ fault }) => !fault.permanent)
     .map(({ fault, toMs }) => {
       const fromMs = fault.mode === undefined ? toMs : sinceMs(record.originNs, fault.availableNs!)
-      const earlier = waits.filter(({ write }) => write.doneMs < fromMs)
-      const until = (side: 'absentMs' | 'foundMs') => Math.max(0, latest(earlier.map((wait) => wait[side])) - fromMs)
+      const lastEarlier = firstAtOrAbove(ackedMs, fromMs) - 1
+      const until = (side: 'absentMs' | 'foundMs') => Math.max(0, (latestMs[side][lastEarlier] ?? fromMs) - fromMs)
       return { fromMs, minMs: until('absentMs'), maxMs: until('foundMs') }
     })
   const [longest] = drains.toSorted((left, right) => right.minMs - left.minMs)

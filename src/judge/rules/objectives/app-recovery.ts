@@ -18,6 +18,7 @@ import {
   sentWhileDown,
 } from '../../measure/history/downtime.ts'
 import { exitsDuring } from '../../measure/history/exits.ts'
+import { inFlightDuring } from '../../measure/history/in-flight.ts'
 import { timedFaultOf } from '../../measure/incidents/causes.ts'
 import { recoveryIn, requestOf, requestSeries } from '../../measure/incidents/series.ts'
 import { percentile } from '../../measure/incidents/windows.ts'
@@ -263,7 +264,9 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
   // Count only the requests sent well before the store's return. A later one would be fast enough even if it had waited
   // for the store, and so proves nothing.
   const patienceMs = Math.min(thresholds.p99Ms, record.runbook.load.timeout)
-  const requests = operations.filter(({ intendedMs, shed }) => !shed && isWithin(intendedMs, down))
+  const requests = inFlightDuring(operations, down).filter(
+    ({ intendedMs, shed }) => !shed && isWithin(intendedMs, down),
+  )
   const needed = Math.min(policy.requestSamples, (record.runbook.load.rate * policy.windowMs) / 1000)
   if (requests.filter(({ intendedMs }) => intendedMs + patienceMs < backMs).length < needed)
     return unknown(`too few requests could have waited ${formatMs(patienceMs)} for ${store}; raise downtime or --rate`)
@@ -279,11 +282,12 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
 function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null {
   if (fault.matchedPackets !== undefined || !isOfSoleDatabase(fault)) return null
   const { record, account } = context
-  const operations = [...context.operations, ...account.probes].filter(({ shed }) => !shed)
   const down = downtimeOf(context, fault)
   // An app that writes may serve its reads from a cache.
   const relevantKind = record.runbook.load.reads === 1 ? 'read' : 'write'
-  const sent = sentWhileDown(context, fault, operations).filter(({ kind }) => kind === relevantKind)
+  const sent = [context.operations, account.probes]
+    .flatMap((operations) => sentWhileDown(context, fault, operations))
+    .filter(({ kind, shed }) => kind === relevantKind && !shed)
   if (sent.length === 0) return 'too few requests while the database was down; raise --rate'
   // A write that only enqueues a job needs no database.
   if (!record.stack.effect?.isRead && bypassDatabase(sent, down.toMs))
