@@ -12,3 +12,13 @@ test('a game day that cannot start replaces the JUnit file with its error', asyn
   await firedrillInProcess('gameday', 'absent', '--topology', 'standard', '--junit', file)
   assert.match(readFileSync(file, 'utf8'), /<error message=".*absent/)
 })
+
+test('a game day with too many operations is shortened instead of refused', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-out-'))
+  // An unusable results folder stops the command before it starts a world.
+  const file = join(folder.path, 'file')
+  writeFileSync(file, '')
+  const { stderr } = await firedrillInProcess('gameday', '--for', '8h', '--rate', '1000', '--out', join(file, 'drills'))
+  assert.match(stderr, /at 1000\/s, Node's memory limits this game day to \d+ min; lower --rate/)
+  assert.match(stderr, /drills/)
+})

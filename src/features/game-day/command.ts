@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander'
 import type { DrillResult } from '#run/run-drill.ts'
 import { type GameDaySettings, loadGameDay } from './runbook.ts'
 import { inheritSettings, loadTopology } from '#plan/topology/topology-file.ts'
+import { openEndedLimitMs } from '#plan/load/operation-limit.ts'
 import { activatingOption } from '#plan/runbook/implied-settings.ts'
 import type { LoadedRunbook } from '#plan/runbook/validate.ts'
 import type { InteractiveState } from '#schema/world/interactive-drill.ts'
@@ -41,7 +42,7 @@ interface GameDayOptions extends RunSettings, OutputOptions, RecreateOptions {
 }
 
 const hourMs = 3_600_000
-/** The range of `--for`. It has a maximum because the drill keeps every operation in memory until its verdict. */
+/** The range of `--for`. */
 const timeLimit = { minMs: 10_000, maxMs: 8 * hourMs }
 
 export function registerGameDay(program: Command): void {
@@ -95,8 +96,13 @@ async function start(options: GameDayOptions): Promise<void> {
   }
   const loaded = await loadGameDay(settings)
   checkStackOfBuiltIns([loaded], options, present)
+  const durationMs = Math.min(options.for, openEndedLimitMs(loaded.runbook.load))
+  if (durationMs < options.for)
+    printNotice(
+      `at ${loaded.runbook.load.rate}/s, Node's memory limits this game day to ${durationMs / 60_000} min; lower --rate for a longer one`,
+    )
   await prepareOutput(options)
-  await printGameDayResult(await conduct(loaded, settings, options), options)
+  await printGameDayResult(await conduct(loaded, { ...settings, durationMs }, options), options)
 }
 
 /** Asks about a manual step of the recovery plan. Without a terminal, only the dashboard can answer. */
@@ -117,7 +123,7 @@ async function conduct(
   const { BlindExercise } = await import('./blind/exercise.ts')
   const { listenForSteps } = await import('./listener.ts')
   const seed = options.seed ?? randomInt(maxSeed)
-  const blind = options.blind && new BlindExercise(drillProgress, { seed, durationMs: options.for })
+  const blind = options.blind && new BlindExercise(drillProgress, { seed, durationMs: settings.durationMs })
   const gameDay = new GameDay({
     ...settings,
     blind,

@@ -24,7 +24,9 @@ import { claimOn } from '#schema/faults/claims.ts'
 import { loadFromAreas } from '#schema/topology/data-set.ts'
 import { conflictWithStack } from '#chaos/conflicts.ts'
 import type { Problem } from '#schema/problem.ts'
+import { describeExcessLoad } from '../load/operation-limit.ts'
 import { casesOf } from '../runbook/cases.ts'
+import { durationOf } from '../runbook/duration.ts'
 import { requestProblems } from '../runbook/requests.ts'
 import { nominalTarget } from '../runbook/role-targets.ts'
 import { unknownAmong } from '../topology/site-names.ts'
@@ -43,6 +45,7 @@ interface Permissions {
 
 interface Options extends Permissions {
   readonly rate?: number | undefined
+  readonly hasUnplannedSteps?: true
 }
 
 /** Assumes that all names in the runbook are valid, and that the stack supports every step that is not skipped. */
@@ -70,6 +73,7 @@ function methodProblems(loaded: Runbook, options: Options): readonly Problem[] {
     rollback: loaded.rollback.map(unlessSkipped),
   }
   const leaves = allLeaves(runbook)
+  const rateName = options.rate === undefined ? 'load.rate' : '--rate'
   return [
     ...leaves.flatMap((leaf) => stepProblems(leaf, runbook.topology, options)),
     ...(options.allowExec === true ? [] : requestProblems(runbook)),
@@ -80,7 +84,9 @@ function methodProblems(loaded: Runbook, options: Options): readonly Problem[] {
     ...misfitProblems(leaves, runbook.topology),
     ...uncausedStepProblems(leaves, runbook),
     ...applicabilityProblems(runbook),
-    ...loadProblems(runbook, options.rate === undefined ? 'load.rate' : '--rate'),
+    ...loadProblems(runbook, rateName),
+    // A drill without planned steps ends before it reaches the limit.
+    ...(options.hasUnplannedSteps ? [] : operationLimitProblems(runbook, rateName)),
   ]
 }
 
@@ -119,6 +125,11 @@ function loadProblems(runbook: Runbook, rateName: string): readonly Problem[] {
     return problems.map((problem) => ({ ...problem, note }))
   }
   return []
+}
+
+function operationLimitProblems(runbook: Runbook, rateName: string): readonly Problem[] {
+  const message = describeExcessLoad(runbook.load, durationOf(runbook).minMs, `Lower ${rateName}, or shorten the drill`)
+  return message === null ? [] : [{ path: ['load', 'rate'], message }]
 }
 
 /** Checks a fault outside a runbook. Problem paths are relative to the fault. */

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { getHeapStatistics } from 'node:v8'
 import { type Command, Option } from 'commander'
 import type { DrillResult } from '#run/run-drill.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
+import { describeExcessLoad, openEndedLimitMs } from '#plan/load/operation-limit.ts'
 import { byDefault, sourceOf, statementsIn } from '#plan/runbook/limits.ts'
 import { requireGuarded } from '#databases/registry.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
@@ -56,8 +56,8 @@ interface Options extends OutOptions {
 const defaultRate = 20
 /** After Ctrl-C, the load continues for at most this long to confirm a recovery. */
 const steadyWithinMs = 10_000
-/** The heap that the report needs for each operation, with a margin. */
-const operationBytes = 4000
+/** A watch ends a minute before its load would. */
+const maxWatchMs = maxDrillMs - 60_000
 
 export function registerWatch(program: Command): void {
   const settings = ['dryRun', 'readOnly', 'rate', 'for', 'rto', 'rpo', 'environment', 'operator']
@@ -122,15 +122,13 @@ function runbookOf(definition: ExternalDefinition, options: Options): Runbook {
   const { maxLoad } = topology.rateLimit
   const { isReadOnly } = topology.external
   const { rate = Math.min(defaultRate, Math.floor(maxLoad)), rto, rpo = isReadOnly ? undefined : 0 } = options
-  const limitMs =
-    60_000 *
-    Math.floor(Math.min(maxDrillMs / 60_000 - 1, getHeapStatistics().heap_size_limit / operationBytes / rate / 60))
-  const hold = options.for ?? limitMs
+  const hold = options.for ?? Math.min(maxWatchMs, openEndedLimitMs({ rate }))
   if (rate > maxLoad) throw new EnvironmentError(`--max-rate allows a --rate of ${maxLoad}; change one of them`)
   if (isReadOnly && rpo !== undefined)
     throw new EnvironmentError('--rpo needs writes, but this watch only reads; remove it')
-  if (hold > limitMs)
-    throw new EnvironmentError(`a watch at ${rate}/s can last ${limitMs / 60_000} min; lower --for or --rate`)
+  if (hold > maxWatchMs) throw new EnvironmentError(`a watch can last ${maxWatchMs / 60_000} min; lower --for`)
+  const excess = describeExcessLoad({ rate }, hold, 'Lower --for or --rate')
+  if (excess !== null) throw new EnvironmentError(excess)
   const fixed = runbookSchema.parse({
     title: 'Watch',
     parameters: { target },
