@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { writeProject } from '#test/fixtures/compose-project.ts'
@@ -64,6 +65,28 @@ test('an upload whose body the browser has omitted is explained', async (context
   await assert.rejects(
     read(context, JSON.stringify({ log: { entries } })),
     /POST \/upload out of the HAR file. Record it without --har/,
+  )
+})
+
+test('a byte order mark is ignored, and large downloads are not kept', async (context) => {
+  const response = { status: 200, headers: [], content: { mimeType: 'video/mp4', text: 'A'.repeat(2 ** 21) } }
+  const entries = [
+    { ...entry('GET', 'https://shop.example/intro.mp4'), response },
+    entry('POST', 'https://shop.example/notes', 'title=marker7'),
+  ]
+  const archive = await read(context, `\uFEFF${JSON.stringify({ log: { entries } })}`)
+  assert.deepEqual(
+    archive.entries.map(({ request }) => request.url),
+    ['https://shop.example/notes'],
+  )
+})
+
+test('a file above the limit is refused by its size', async (context) => {
+  const file = join(writeProject(context, { 'visit.har': '' }), 'visit.har')
+  truncateSync(file, 500 * 2 ** 20 + 1)
+  await assert.rejects(
+    readArchive(file, { marker: 'marker7', editMarker: 'edited7' }),
+    /has 501 MiB, but a HAR file may have at most 500 MiB; record a shorter visit/,
   )
 })
 

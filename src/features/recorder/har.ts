@@ -1,5 +1,5 @@
 // Reads a recording from an HTTP Archive (HAR 1.2), as browsers, Playwright and proxies export it.
-import { readFile } from 'node:fs/promises'
+import { readFile, stat } from 'node:fs/promises'
 import type { IncomingHttpHeaders } from 'node:http'
 import { z } from 'zod'
 import { EnvironmentError, firstIssue, reasonOf } from '#util/errors.ts'
@@ -54,7 +54,7 @@ const archive = z.object({ log: z.object({ entries: z.array(entry) }) })
 
 export interface Archive {
   readonly markers: Markers
-  /** The entries for the app's host. */
+  /** The entries for the app's host that a recording needs. */
   readonly entries: readonly Entry[]
   /** The address under which the app was recorded. */
   readonly origin: URL
@@ -66,6 +66,12 @@ export interface Archive {
 
 const textOf = ({ response: { content } }: Entry): string =>
   content.encoding === 'base64' ? Buffer.from(content.text, 'base64').toString() : content.text
+
+const isExchange = ({ request, response: { status, content } }: Entry): boolean =>
+  status >= 200 && isWorthKeeping(request.method, content.mimeType, content.text.length)
+const hasScript = ({ response }: Entry): boolean => isScript(response.content.mimeType)
+const isWebSocket = ({ response }: Entry): boolean => response.status === 101
+const isNeeded = (harEntry: Entry): boolean => isExchange(harEntry) || hasScript(harEntry) || isWebSocket(harEntry)
 
 function responseHeadersOf({ response }: Entry): IncomingHttpHeaders {
   const all = response.headers.map(({ name, value }) => [name.toLowerCase(), value] as const)
@@ -97,12 +103,24 @@ async function exchangeOf(entry: Entry, origin: string, translate = (text: strin
   return { method, origin, path, headers: all, body, fields, response }
 }
 
+/** Node cannot hold a text of more than 512 MiB. */
+const maxFileMiB = 500
+
+async function readText(file: string): Promise<string> {
+  const refuse = (error: unknown): never => {
+    throw new EnvironmentError(`cannot read ${file} (${reasonOf(error)}); check the path in --har`)
+  }
+  const sizeMiB = Math.ceil((await stat(file).catch(refuse)).size / 2 ** 20)
+  if (sizeMiB > maxFileMiB)
+    throw new EnvironmentError(
+      `${file} has ${sizeMiB} MiB, but a HAR file may have at most ${maxFileMiB} MiB; record a shorter visit, or export only the app's requests`,
+    )
+  return new TextDecoder().decode(await readFile(file).catch(refuse))
+}
+
 /** Reads a HAR file. Needs no world, so that a faulty file is refused at once. @throws EnvironmentError */
 export async function readArchive(file: string, markers: Markers): Promise<Archive> {
-  const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    throw new EnvironmentError(`cannot read ${file} (${reasonOf(error)}); check the path in --har`)
-  })
-  const parsed = archive.safeParse(parseJson(text.replace(/^\uFEFF/, '')))
+  const parsed = archive.safeParse(await readText(file).then(parseJson))
   if (!parsed.success)
     throw new EnvironmentError(
       `${file} is not a HAR file (${firstIssue(parsed.error)}); export it again from the browser's network panel`,
@@ -130,7 +148,7 @@ export async function readArchive(file: string, markers: Markers): Promise<Archi
   const lacksResponse = saves.some(
     (save) => kept.includes(save) && [200, 201].includes(save.response.status) && textOf(save) === '',
   )
-  return { markers, entries: kept, origin, droppedHosts, lacksResponse }
+  return { markers, entries: kept.filter(isNeeded), origin, droppedHosts, lacksResponse }
 }
 
 async function toRecording(
@@ -138,16 +156,12 @@ async function toRecording(
   markers: Markers,
   convert: (harEntry: Entry) => Promise<Exchange>,
 ): Promise<Recording> {
-  const kept = entries.filter(
-    ({ request, response: { status, content } }) =>
-      status >= 200 && isWorthKeeping(request.method, content.mimeType, content.text.length),
-  )
   return {
-    exchanges: await Array.fromAsync(kept, convert),
+    exchanges: await Array.fromAsync(entries.filter(isExchange), convert),
     ...markers,
-    scripts: entries.filter(({ response }) => isScript(response.content.mimeType)).map(textOf),
+    scripts: entries.filter(hasScript).map(textOf),
     typedPasswords: [],
-    hasWebSocket: entries.some(({ response }) => response.status === 101),
+    hasWebSocket: entries.some(isWebSocket),
   }
 }
 
