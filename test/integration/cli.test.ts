@@ -124,3 +124,10 @@ test('an unreachable Docker daemon is reported with a fix', async () => {
   assert.equal(ended.exitCode, 3)
   assert.match(ended.stderr, /Docker at unix:\/\/\/nonexistent\/docker\.sock .* is not responding: .*ENOENT.*; /)
 })
+
+test("the launcher passes on the heap's size, and no other option of Node", async () => {
+  const environment = { ...process.env, NODE_OPTIONS: '--max-old-space-size=512 --require nothing' }
+  const argv = [join(checkout, 'firedrill'), 'validate', 'region-loss', '--set', 'method[0].hold=10h'] as const
+  const { stdout, stderr } = await runProcess(argv, { environment })
+  assert.match(stdout + stderr, /limits a drill to [23]\d\d,\d{3}\./)
+})

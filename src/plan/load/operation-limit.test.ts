@@ -11,7 +11,10 @@ const runbookOf = (rate: string, hold: string): string =>
 test('a load is refused only above the limit', () => {
   const lengthMs = 1000 * operationLimit()
   assert.equal(describeExcessLoad({ rate: 1 }, lengthMs, 'Lower it'), null)
-  assert.match(describeExcessLoad({ rate: 1 }, lengthMs + 1000, 'Lower it')!, /limits a drill to [\d,]+\. Lower it\.$/)
+  assert.match(
+    describeExcessLoad({ rate: 1 }, lengthMs + 1000, 'Lower it')!,
+    /limits a drill to [\d,]+\. Lower it, or raise/,
+  )
 })
 
 test('a drill without a planned length ends well within the limit', () => {

@@ -5,10 +5,10 @@ import { expectedOperations } from '#schema/runbook/runbook-load.ts'
 
 type Load = Pick<Runbook['load'], 'rate' | 'ramp'>
 
-/** The least heap that the judge needs for an operation. With the reference stack, it needs about 1,700 bytes. */
-const operationBytes = 1000
-/** A drill without a planned length uses only this part of the limit, so that its report fits with any stack. */
-const openEndedRatio = 1 / 3
+/** The heap that the judge needs for an operation is 1,000 bytes for a small app, and 1,700 for the reference stack. */
+const operationBytes = 2000
+/** Nobody has asked for the longest possible drill, so one without a planned length keeps a wide margin. */
+const openEndedRatio = 1 / 2
 
 export function operationLimit(): number {
   return Math.floor(getHeapStatistics().heap_size_limit / operationBytes)
@@ -29,5 +29,5 @@ export function describeExcessLoad(load: Load, lengthMs: number, remedy: string)
   const limit = operationLimit()
   if (planned <= limit) return null
   const excess = `${Math.round(lengthMs / 60_000)} min at ${load.rate}/s would send ${planned.toLocaleString('en-US')} operations`
-  return `${excess}, but Node's memory limits a drill to ${limit.toLocaleString('en-US')}. ${remedy}.`
+  return `${excess}, but Node's memory limits a drill to ${limit.toLocaleString('en-US')}. ${remedy}, or raise --max-old-space-size in NODE_OPTIONS.`
 }
