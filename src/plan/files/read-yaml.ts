@@ -258,6 +258,8 @@ export function readYaml(file: string, source: string, lineCounter: LineCounter,
   // Report only the first error, which usually causes the others. Warnings indicate unknown tags.
   const wrong = [...document.errors, ...(kind.allowsCustomTags ? [] : document.warnings)]
   const [broken] = wrong.toSorted((left, right) => left.pos[0] - right.pos[0])
+  const fenceAt = broken === undefined ? -1 : text.search(/^```/m)
+  if (fenceAt >= 0) return refuse(fenceAt, 'this line is a Markdown code fence, which is not YAML. Remove it.')
   if (broken !== undefined && text.startsWith('${', broken.pos[0] - 1))
     return refuse(broken.pos[0] - 1, 'a value that contains ${...} must be quoted inside { }')
   const placeholder = broken && unquotedPlaceholderAt(text, broken.pos[0])

@@ -89,6 +89,9 @@ for (const [text, place] of [
   test(`names the no-break space in ${JSON.stringify(text)}`, () =>
     assert.throws(() => runbookOf(text), { message: new RegExp(`^book.yaml:${place}: this is a no-break space`) }))
 
+test('names a Markdown code fence', () =>
+  assert.throws(() => runbookOf('```yaml\nmethod: [{ hold: 5s }]\n```'), /book.yaml:3:1: .* Markdown code fence/))
+
 test('a value may contain no-break spaces', () =>
   assert.equal(firstCommand('method:\n  - exec:\n      command: Note:\u00A0a\u00A0b'), 'Note:\u00A0a\u00A0b'))
 
