@@ -8,6 +8,7 @@ import type { Engine } from '#world/docker/docker-engine.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
+import { HealthChecks } from '#world/docker/health-checks.ts'
 import { inspectWorldLock } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readAgent, steeringAgents } from '#world/steering/agents.ts'
@@ -43,6 +44,7 @@ export class WorldPoller {
   readonly #drillFiles: DrillFiles
   readonly #stopping = new AbortController()
   #world: RunningWorld | null = null
+  #healthChecks: HealthChecks | undefined
   #wanId = ''
   #mustReopen = false
   #viewers = 0
@@ -121,7 +123,9 @@ export class WorldPoller {
   async #isThere(docker: Engine['docker']): Promise<boolean> {
     const { observed } = this
     try {
-      observed.containers = (await readInventory(docker, observed.world, observed.topology)).containers
+      const { containers } = await readInventory(docker, observed.world, observed.topology)
+      this.#healthChecks ??= new HealthChecks(docker)
+      observed.containers = await this.#healthChecks.correct(containers)
       await this.#openIfNeeded(docker)
       const doing = await this.#lockingCommand(docker)
       observed.busyWith = doing

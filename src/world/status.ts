@@ -7,6 +7,7 @@ import type { ContainerFacts } from '#schema/topology/service.ts'
 import type { LockOwner } from '#schema/world/locks.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import type { ContainerWorld } from './running-world.ts'
+import { HealthChecks } from './docker/health-checks.ts'
 import { requireInventory } from './docker/world-containers.ts'
 import { type AgentReading, readAgents } from './steering/traffic.ts'
 import { type HostStatus, hostStatuses, readHostEstimates } from './remote-hosts/host-status.ts'
@@ -45,7 +46,8 @@ export async function readWorldStatus<Details>(
   name: string,
   readDetails: (world: ContainerWorld | null, containers: readonly ContainerFacts[]) => Promise<Details>,
 ): Promise<WorldStatus & Details> {
-  const { containers, topology } = await requireInventory(docker, name)
+  const { containers: listed, topology } = await requireInventory(docker, name)
+  const containers = await new HealthChecks(docker).correct(listed)
   const wan = containers.find(({ service }) => service === 'wan')
   const wanState = wan === undefined ? 'the WAN container is missing' : `the WAN is ${wan.state}`
   const wanReason = `${wanState}; start it: ${firedrill} fault heal --world ${name}`

@@ -17,14 +17,3 @@ export async function waitUntilListed(docker: Dockerode, container: Dockerode.Co
   const [stale] = await waitUntil(difference, timeoutMs, new AbortController().signal)
   if (stale !== undefined) throw new Error(`${stale}; restart Docker`)
 }
-
-/** Docker's default. */
-const healthCheckTimeoutMs = 30_000
-
-/** The command of a container's health check, and its timeout; null if there is none. */
-export function healthCheckOf({ Healthcheck }: Dockerode.ContainerInspectInfo['Config']) {
-  const { Test: [kind = 'NONE', ...words] = [], Timeout: timeoutNs } = Healthcheck ?? {}
-  if (kind === 'NONE') return null
-  const argv = kind === 'CMD-SHELL' ? ['/bin/sh', '-c', ...words] : words
-  return { argv, limitMs: timeoutNs ? timeoutNs / 1e6 : healthCheckTimeoutMs }
-}

@@ -43,7 +43,7 @@ import { WanClient } from '../wan-client.ts'
 import { DockerDisks } from '../disks/docker-disks.ts'
 import { readAddresses, replaceAddresses } from './addresses.ts'
 import { ComposeActor } from './compose-actions.ts'
-import { healthCheckOf, waitUntilListed } from './container-state.ts'
+import { waitUntilListed } from './container-state.ts'
 import { startCpuMonitor } from './cpu-monitor.ts'
 import { spareCpuShares } from './cpu-shares.ts'
 import { findEndpoint } from './docker-endpoint.ts'
@@ -59,6 +59,7 @@ import { setInternetAccess } from './internet.ts'
 import { streamLog } from './log-stream.ts'
 import { ContainerReplacer, sharesContainer } from './replace-container.ts'
 import { freeze, thaw } from './freeze.ts'
+import { HealthChecks } from './health-checks.ts'
 import {
   creationIdLabel,
   findContainer,
@@ -102,8 +103,7 @@ export class DockerWorld implements ContainerWorld {
   private redactKnown: Redact
   private secretsUpdate: Promise<Redact> | null = null
   private ids = new Map<string, string>()
-  /** The containers that passed `runHealthCheck` and have been running since, by ID. */
-  private readonly provenHealthy = new Set<string>()
+  private readonly healthChecks: HealthChecks
   private readonly replacer = new ContainerReplacer()
   private readonly actor = new ComposeActor(this, () =>
     this.on(wanTarget, (wan) => readContainerFile(wan, composeActionsFile)),
@@ -118,6 +118,7 @@ export class DockerWorld implements ContainerWorld {
     this.gateway = options.gateway
     this.wan = new WanClient(options.gateway)
     this.docker = options.docker
+    this.healthChecks = new HealthChecks(this.docker)
     this.disks = new DockerDisks(this.docker, this.name, this.topology.disks !== undefined)
   }
 
@@ -125,9 +126,7 @@ export class DockerWorld implements ContainerWorld {
     const { containers: found } = await readInventory(this.docker, this.name, this.topology)
     const reachable = found.filter(({ state }) => state !== 'unreachable')
     this.ids = new Map(reachable.map((container) => [targetName(container), container.id]))
-    for (const { id, state, health } of found)
-      if (state !== 'running' || health !== 'starting') this.provenHealthy.delete(id)
-    return found.map((facts) => (this.provenHealthy.has(facts.id) ? { ...facts, health: 'healthy' } : facts))
+    return this.healthChecks.correct(found)
   }
 
   async engine(): Promise<EngineFacts> {
@@ -335,6 +334,7 @@ export class DockerWorld implements ContainerWorld {
     const locate = (target: Target) => this.on(target, async ({ id }, docker) => ({ docker, id }))
     const { Config } = await this.inspect(wanTarget)
     await copyFolder({ from: await locate(source), to: await locate(destination), path, image: Config.Image })
+    this.healthChecks.forget(await this.id(source))
   }
 
   async setInternetAccess(target: Target, isAllowed: boolean): Promise<void> {
@@ -446,12 +446,7 @@ export class DockerWorld implements ContainerWorld {
   }
 
   async runHealthCheck(target: Target): Promise<boolean> {
-    const { Id, Config } = await this.inspect(target)
-    const check = healthCheckOf(Config)
-    if (check === null) return true
-    const result = await this.exec(target, check.argv, check.limitMs).catch(() => null)
-    if (result?.exitCode === 0) this.provenHealthy.add(Id)
-    return result?.exitCode === 0
+    return this.on(target, (container) => this.healthChecks.run(container))
   }
 
   /** Fetches the tokens that an app has issued, because it may log them. Concurrent calls share one update. */
@@ -478,7 +473,7 @@ export class DockerWorld implements ContainerWorld {
     const change =
       (target: Target) =>
       async (container: Dockerode.Container, docker: Dockerode): Promise<void> => {
-        this.provenHealthy.delete(container.id)
+        this.healthChecks.forget(container.id)
         await act(container, target)
         await waitUntilListed(docker, container)
       }
