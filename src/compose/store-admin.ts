@@ -55,8 +55,9 @@ export async function requireAsAdmin<Reply extends object>(
   const advice =
     failoverOf(store)?.advise?.(reply.problem) ??
     'Name a superuser in its URL in the topology, with ${FIREDRILL_ADMIN_PASSWORD} if its password is random; the app can keep its own user'
+  const asAccount = reply.account === undefined ? '' : ` for the account ${reply.account}`
   throw new EnvironmentError(
-    `${store.service} did not execute a statement of the emulated failover (${reply.problem}). ${advice}`,
+    `${store.service} did not execute a statement of the emulated failover${asAccount} (${reply.problem}). ${advice}`,
   )
 }
 

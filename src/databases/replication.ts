@@ -1,5 +1,6 @@
 // The commands that make a replica of a database from a user's own image (contributing/decisions.md#a-second-region).
 import type { DatabaseUrl } from '#schema/topology/database-url.ts'
+import { EnvironmentError } from '#util/errors.ts'
 
 /** The variable with the administrator's password, in each container that runs a script. */
 export const passwordVariable = 'DB_ADMIN_PASSWORD'
@@ -67,6 +68,27 @@ export interface ReplicaServer {
   readonly run: (argv: readonly string[], variables?: Readonly<Record<string, string>>) => Promise<string>
 }
 
+interface MissingRight {
+  readonly account: string
+  /** Continues a sentence about the account, as in `is not a superuser`. */
+  readonly problem: string
+  /** The user and the password of an administrator, as a URL in the topology would have them. */
+  readonly login: string
+  /** The server's own statement. */
+  readonly detail: string
+}
+
+export function missingRightError(
+  { url }: ReplicaServer,
+  { account, problem, login, detail }: MissingRight,
+): EnvironmentError {
+  const store = url.hosts[0]!.host
+  const example = `${url.scheme}://${login}@${store}${url.path === '' ? '' : `/${url.path}`}`
+  return new EnvironmentError(
+    `a second region needs an administrator of ${store}, but the account ${account} ${problem} (${detail}). Name one in dependencies.${store}.url, as in ${example}. The app can keep its own account`,
+  )
+}
+
 /** A replica begins as a copy of its source's data folder, which is made while the source is paused. */
 export interface DataFolder {
   /** The folder's path in the official image. It gets a volume if it has none. */
@@ -87,9 +109,14 @@ export interface ServerOptions {
 }
 
 export interface Dumps {
+  /** Verifies on the source that the URL's account could load a dump. @throws EnvironmentError */
+  checkRights(source: ReplicaServer): Promise<void>
   /** A script that writes a consistent dump of the app's data on `login.host`. Its last statement leaves a marker. */
   script(login: Login, file: string): string
-  /** Waits for a new server, and loads a dump. It fails at the first SQL error. */
+  /**
+   * Waits for a new server, and loads a dump in place of the databases that the image has created. It fails at the
+   * first SQL error.
+   */
   restoration(login: Login, file: string): ServerCommand
   /** Whether a dump was loaded to its end, by whichever command, since the server's data folder was empty. */
   wasLoaded(server: ReplicaServer): Promise<boolean>
@@ -105,7 +132,7 @@ export interface Replication {
   readonly dumps?: Dumps
   /** Rejects until the server has started. */
   ping(server: ReplicaServer): Promise<unknown>
-  /** Configures the source to accept replicas. It is safe to call more than once. */
+  /** Configures the source to accept replicas. It is safe to call more than once. @throws EnvironmentError */
   prepareSource(source: ReplicaServer): Promise<void>
   /** Starts asynchronous replication. The replica must remain one if it restarts. */
   follow(replica: ReplicaServer, source: ReplicaServer): Promise<void>

@@ -11,7 +11,9 @@ test('a copy of a busy MariaDB follows it read-only, and applies its whole relay
   await buildMariadbImage()
   await using pair = await startMysqlPair('firedrill-mariadb')
   const { a, b, replication } = pair
-  await assert.rejects(replication.prepareSource({ ...a, url: { ...a.url, user: 'app' } }), /needs an administrator/)
+  const asApp = { ...a, url: { ...a.url, user: 'app' } }
+  await assert.rejects(replication.prepareSource(asApp), /account app lacks .*BINLOG ADMIN.* mysql:..root:/)
+  await assert.rejects(replication.dumps!.checkRights(asApp), /account app lacks a privilege/)
   assert.equal(await replication.prepareSource(a).then(() => replication.refusesWrites(a)), false)
 
   await Promise.all([insertRows(a, 200), pair.follow(b, a)])
@@ -37,7 +39,10 @@ test('a Redis with an ACL and without persistence keeps its role after a crash, 
   const { a, b, replication } = pair
   const call = ({ run }: ReplicaServer, ...words: string[]) =>
     run(['redis-cli', '--user', 'admin', ...words], { REDISCLI_AUTH: 'hunter2' })
-  await assert.rejects(replication.prepareSource({ ...a, url: { ...a.url, user: 'app' } }), /may run REPLICAOF.*NOPERM/)
+  await assert.rejects(
+    replication.prepareSource({ ...a, url: { ...a.url, user: 'app' } }),
+    /account app .*REPLICAOF.*NOPERM/,
+  )
   assert.equal(await replication.refusesWrites(a), false)
 
   await call(a, 'RPUSH', 'jobs', 'first')

@@ -108,6 +108,7 @@ function addAdminRoutes(
     const opening = openSession(url, { host, port: failoverPorts.admin }, attempt)
     return withSession(opening, (session) => work(session, attempt)).catch((error: unknown) => ({
       problem: quote(messageOf(error)),
+      account: url.user === '' ? undefined : quote(url.user),
     }))
   }
 

@@ -8,6 +8,7 @@ import {
   failUnless,
   type Login,
   loginOf,
+  missingRightError,
   passwordVariable,
   type ReplicaServer,
   type Replication,
@@ -66,6 +67,22 @@ async function query(
   // MySQL breaks a set of GTIDs into lines.
   const columns = output.replaceAll(',\n', ',').matchAll(/^ *(\w+): ?(.*)$/gm)
   return Object.fromEntries(Array.from(columns, ([, name, value]) => [name, value]))
+}
+
+/** Like `query`. @throws EnvironmentError that names the account if the server denies a statement */
+async function administer(server: ReplicaServer, ...statements: readonly string[]): ReturnType<typeof query> {
+  try {
+    return await query(server, ...statements)
+  } catch (error) {
+    const [denial] = /(Access|\w+ command) denied[^›\n]*/.exec(messageOf(error)) ?? []
+    if (denial === undefined) throw error
+    throw missingRightError(server, {
+      account: server.url.user || 'root',
+      problem: 'lacks a privilege',
+      login: 'root:${FIREDRILL_ADMIN_PASSWORD}',
+      detail: denial,
+    })
+  }
 }
 
 /** @throws EnvironmentError if the server is too old */
@@ -132,6 +149,10 @@ export const replication: Replication = {
     markAsReplica: 'rm -f auto.cnf',
   },
   dumps: {
+    async checkRights(source) {
+      // A restore drops and creates databases, which an app's account may do only with its own.
+      await administer(source, dropMarker)
+    },
     script: (login, file) =>
       scriptOf(...dumpTo(login, file), `echo 'CREATE DATABASE IF NOT EXISTS ${loadedMarker};' >>${shellQuote(file)}`),
     restoration: (login, file) =>
@@ -154,7 +175,7 @@ export const replication: Replication = {
   async prepareSource(source) {
     await identify(source)
     const { user, password } = account
-    const { isLogging } = await query(
+    const { isLogging } = await administer(
       source,
       'SET sql_log_bin = 0',
       `CREATE USER IF NOT EXISTS ${user} IDENTIFIED BY '${password}'`,
@@ -165,13 +186,7 @@ export const replication: Replication = {
       'SET GLOBAL innodb_flush_log_at_trx_commit = IF(@@innodb_flush_log_at_trx_commit = 1, 1, 2)',
       'FLUSH LOCAL ENGINE LOGS',
       'SELECT @@log_bin AS isLogging',
-    ).catch((error: unknown) => {
-      const [denial] = /(Access|command) denied.*/.exec(messageOf(error)) ?? []
-      if (denial === undefined) throw error
-      throw new EnvironmentError(
-        `a replica needs an administrator in the "url" of its database, such as mysql://root:\${FIREDRILL_ADMIN_PASSWORD}@HOST/DATABASE. The server answered: ${denial}`,
-      )
-    })
+    )
     if (isLogging !== '1')
       throw new EnvironmentError(
         `${source.host} has no binary log, because its entrypoint or command drops further arguments. Pass them to the server, as the official image does`,

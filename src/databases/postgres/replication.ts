@@ -7,6 +7,7 @@ import {
   exportPassword,
   failUnless,
   type Login,
+  missingRightError,
   type ReplicaServer,
   type Replication,
   scriptOf,
@@ -42,6 +43,20 @@ const exportLogin = (login: Login, host = ownHost): readonly string[] => [
 
 const dumpTo = (file: string): string => `pg_dumpall --clean --if-exists --file=${shellQuote(file)}`
 
+/** Some images, such as Supabase's, take the superuser's rights from `postgres`. */
+async function requireSuperuser(server: ReplicaServer): Promise<void> {
+  const account = variables(server.url).PGUSER
+  const listSuperusers = 'SELECT rolname FROM pg_roles WHERE rolsuper AND rolcanlogin ORDER BY oid'
+  const [isSuperuser, ...superusers] = (await query(server, 'SHOW is_superuser', listSuperusers)).split('\n')
+  if (isSuperuser === 'on') return
+  throw missingRightError(server, {
+    account,
+    problem: 'is not a superuser',
+    login: `${encodeURIComponent(superusers[0] ?? 'USER')}:\${PASSWORD}`,
+    detail: `superusers: ${superusers.join(', ') || 'none'}`,
+  })
+}
+
 export const replication: Replication = {
   findObstacle(description) {
     if (/bitnami/i.test(description))
@@ -55,6 +70,7 @@ export const replication: Replication = {
     markAsReplica: 'rm -rf postmaster.pid pg_replslot/* && touch standby.signal',
   },
   dumps: {
+    checkRights: requireSuperuser,
     script: (login, file) =>
       scriptOf(
         ...exportLogin(login, login.host),
@@ -68,9 +84,14 @@ export const replication: Replication = {
           `dump=${shellQuote(file)}`,
           ...failUnless(`tail "$dump" | grep -q 'cluster dump complete'`, 'The dump is incomplete'),
           ...waitForServer('pg_isready -q'),
-          '# Keep the current role, and disconnect other clients. Leave the table data as it is.',
+          '# The image may have created templates, which could not be dropped.',
+          'psql -qX -d postgres -c "UPDATE pg_database SET datistemplate = false',
+          `  WHERE datistemplate AND datallowconn AND datname <> 'template1'"`,
+          '# Keep the roles that the image has created, and disconnect other clients.',
+          "if_missing='DO $do$ BEGIN & EXCEPTION WHEN duplicate_object THEN END $do$;'",
           String.raw`sed -E -e '/^COPY .* FROM stdin;$/,/^\\\.$/b' ` + '\\',
-          String.raw`  -e "/^(DROP ROLE IF EXISTS|CREATE ROLE) \"?$PGUSER\"?;/d" ` + '\\',
+          String.raw`  -e '1,/^\\connect /{' -e '/^DROP ROLE /d' ` + '\\',
+          String.raw`  -e "s/^CREATE ROLE .*/$if_missing/" -e '}' ` + '\\',
           String.raw`  -e 's/^(DROP DATABASE .*);$/\1 WITH (FORCE);/' "$dump" |`,
           '  psql -qX -d postgres -v ON_ERROR_STOP=1 >/dev/null',
         ],
@@ -81,6 +102,7 @@ export const replication: Replication = {
   },
   ping: (server) => query(server, 'SELECT 1'),
   async prepareSource(source) {
+    await requireSuperuser(source)
     // `trust` is safe, because the network on which a replica connects is shared only with the other region's stores.
     const allow = 'rule="host replication all all trust"; grep -qxF "$rule" "$1" || printf "\\n%s\\n" "$rule" >>"$1"'
     await source.run(['sh', '-c', allow, 'sh', await query(source, 'SHOW hba_file')])

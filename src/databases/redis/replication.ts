@@ -8,6 +8,7 @@ import {
   failUnless,
   type Login,
   loginOf,
+  missingRightError,
   passwordVariable,
   type ReplicaServer,
   type Replication,
@@ -67,9 +68,15 @@ export const replication: Replication = {
       await call(source, 'REPLCONF', 'capa', 'eof')
       await call(source, 'REPLICAOF', 'NO', 'ONE')
     } catch (error) {
-      throw new EnvironmentError(
-        `a replica needs a user in the "url" of its store who may run REPLICAOF, REPLCONF and PSYNC. ${messageOf(error)}`,
-      )
+      // Any other refusal has its own cause, such as cluster mode in a configuration file of the image.
+      const [denial] = /NOPERM.*/.exec(messageOf(error)) ?? []
+      if (denial === undefined) throw error
+      throw missingRightError(source, {
+        account: source.url.user || 'default',
+        problem: 'must be allowed to run REPLICAOF, REPLCONF and PSYNC',
+        login: 'USER:${PASSWORD}',
+        detail: denial,
+      })
     }
   },
   async follow(replica) {

@@ -125,7 +125,7 @@ export type AdminAction = z.infer<typeof adminRequest>['action']
  * The reply to POST /stores/SERVICE/admin and the other administrative routes, if the server did not execute a
  * statement.
  */
-export const adminProblem = z.object({ problem: z.string() })
+export const adminProblem = z.object({ problem: z.string(), account: z.string().optional() })
 
 /** POST /stores/SERVICE/lose-volatile-state. */
 export const volatileState = z.object({ emptiedTables: z.array(z.string()) })

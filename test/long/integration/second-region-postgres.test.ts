@@ -1,17 +1,14 @@
 // The scripts that promote a Postgres replica, and that save and load its data.
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import type { ReplicaServer } from '#databases/replication.ts'
-import { checkout } from '#world/host/checkout.ts'
 import { testDumps } from '../../rigs/second-region-dumps.ts'
+import { buildPostgresImage } from '../../rigs/second-region-postgres.ts'
 import { docker } from '../../rigs/run-program.ts'
 import { startReplicaPair } from '../../rigs/second-region-replicas.ts'
 import { eventually } from '../../rigs/rig.ts'
 
-const image = 'firedrill-test-postgres'
-const proxies = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) => `--build-arg=${name}`)
-await docker('build', '--network=host', `--tag=${image}`, ...proxies, join(checkout, 'examples/apps/postgres'))
+const image = await buildPostgresImage()
 
 const sql = ({ run }: ReplicaServer, text: string) => run(['psql', '-U', 'user', '-Atc', text, 'app'])
 const countRows = async (server: ReplicaServer) => Number(await sql(server, 'SELECT count(*) FROM notes'))

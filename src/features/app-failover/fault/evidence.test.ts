@@ -33,11 +33,11 @@ test('a drill with the read-only mode does not start without a superuser', async
   context.mock.method(stackOf(world.topology), 'problems', async () => [])
   world.responses.set('client.local', [
     { running: false, planned: 0, inFlight: 0, done: 0 },
-    { problem: 'permission denied' },
+    { problem: 'permission denied', account: 'shop' },
   ])
   const loaded = await loadRunbook('database-failover', withWrites)
   await assert.rejects(
     runPreflight(world, loaded, () => {}, context.signal),
-    /permission denied.*Name a superuser/,
+    /account shop .permission denied.*Name a superuser/,
   )
 })

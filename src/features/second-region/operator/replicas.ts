@@ -136,6 +136,7 @@ export class ReplicatedStore {
   /** Deletes the data of region b, and resolves once region a has made a new dump. */
   async startDumping(): Promise<void> {
     const dumper = this.#world.topology.instances.find(({ service }) => service === dumperOf(this.name))!
+    await this.#replication.dumps!.checkRights(this.#serverIn(regionA))
     const folder = await this.#replication.dataFolder!.find(this.#serverIn(regionA))
     await this.#runInStopped(this.instanceIn(regionB), '[ ! -d "$1" ] || find "$1" -mindepth 1 -delete', folder)
     await this.#runInStopped(dumper, 'rm -f "$1"', dumpFile)
