@@ -11,21 +11,23 @@ import { createPrepareContext, type DockerTools } from '#world/prepare.ts'
 import { loadDefinition } from '../load/definition.ts'
 import { obtainImages } from './images.ts'
 
-async function resolveWith(context: TestContext, result: ProcessResult, command = ['true']) {
+async function resolveWith(context: TestContext, result: ProcessResult, command = ['true'], variables = {}) {
   context.mock.method(composeCli, 'config', async () => result)
   const compose = `${threeDatabases}    environment: [DB_PASSWORD=swordfish$]`
   const folder = writeProject(context, { 'docker-compose.yml': compose })
-  const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
+  const definition = await loadDefinition(join(folder, 'topology.yaml'), variables)
   const getImage = (name: string) => ({
     inspect: () =>
       name === 'absent'
         ? Promise.reject(Object.assign(new Error(name), { statusCode: 404 }))
         : Promise.resolve({ Id: name, Config: { Labels: { [name]: 'x' } } }),
   })
+  // Like an old engine, this one ignores the requested platform.
+  const dial = (_request: object, reply: (error: null, image: object) => void) => reply(null, { Architecture: 'amd64' })
   const tools = {
     compose: { command },
     config: { environment: {} },
-    engine: { product: {}, endpoint: { certificates: null, options: {} }, docker: { getImage } },
+    engine: { product: {}, endpoint: { certificates: null, options: {} }, docker: { getImage, modem: { dial } } },
     signal: context.signal,
   } as unknown as DockerTools
   const host = createPrepareContext(tools, [], [])
@@ -134,6 +136,32 @@ test("says that a build starts from another service's existing image", async (co
 test('follows the pull policy "never"', async (context) => {
   const forbidden = printingServices({ db2: { image: 'absent', pull_policy: 'never' } })
   await assert.rejects(listCalls(context, forbidden), /compose.yml:1:.*db2.*pull_policy is "never"/)
+})
+
+for (const [name, service, expected] of [
+  ['applies to an image', () => ({ image: 'x' }), 'linux/amd64'],
+  ['applies to a build', (folder: string) => ({ build: { context: folder, args: { BASE: 'x' } } }), 'linux/amd64'],
+  ["yields to the service's", () => ({ image: 'x', platform: 'linux/x86_64' }), 'linux/x86_64'],
+  ['does not apply to an image of firedrill', () => ({ image: 'firedrill-redis' }), undefined],
+  ['does not apply to a build on such an image', (folder: string) => ({ build: folder }), undefined],
+] as const)
+  test(`the default platform ${name}`, async (context) => {
+    const db1 = service(writeProject(context, { Dockerfile: 'ARG BASE=firedrill-debian\nFROM $BASE' }))
+    const variables = { DOCKER_DEFAULT_PLATFORM: 'linux/amd64' }
+    const { definition, host } = await resolveWith(context, printingServices({ db1 }), ['true'], variables)
+    const built: unknown[] = []
+    const runCompose = async (argv: readonly string[]) => {
+      built.push(JSON.parse(readFileSync(argv[3]!, 'utf8')).services.db1.platform)
+      return printing('')
+    }
+    const { services } = await obtainImages(definition, { ...host, runCompose })
+    assert.equal(services['db1']?.platform, expected)
+    assert.deepEqual(built, 'build' in db1 ? [expected] : [])
+  })
+
+test('an image that exists only for another platform is missing', async (context) => {
+  const services = printingServices({ db2: { image: 'x', platform: 'linux/arm64' } })
+  await assert.rejects(listCalls(context, services), /db2.image: the image x for linux.arm64 does not exist locally/)
 })
 
 test('reports a failed build at the service that Compose names', async (context) => {

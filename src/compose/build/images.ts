@@ -6,6 +6,8 @@ import { dirname, join, resolve } from 'node:path'
 import type Dockerode from 'dockerode'
 import type { PrepareContext } from '#world/deployment.ts'
 import { stateFolder } from '#world/host/checkout.ts'
+import { imageNames } from '#world/images/build-images.ts'
+import { inspectVariant } from '#world/images/platform.ts'
 import { lastLines, type ProcessResult } from '#util/child-process.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { makeFolder, tryReadFile } from '#util/files.ts'
@@ -14,13 +16,15 @@ import { escapeDollars, mapStrings } from '#util/json-strings.ts'
 import type { ComposeEntry } from '#schema/world/compose-file.ts'
 import { findImageLabelProblem } from '#schema/world/labels.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
-import { hashBuildInputs } from './build-inputs.ts'
+import { hashBuildInputs, listBaseImages } from './build-inputs.ts'
 import { type Build, findBuild } from '../load/builders.ts'
 import { type ComposeService, composeService } from '../load/compose-model.ts'
 import type { Definition } from '../load/definition.ts'
 
 export interface Image {
   readonly reference: string
+  /** Undefined for the engine's own platform. */
+  readonly platform?: string | undefined
   /** The paths of the image's VOLUME instructions. */
   readonly volumes: readonly string[]
   readonly entrypoint?: readonly string[] | undefined
@@ -47,6 +51,7 @@ interface ImageUser {
 
 interface ImageSource extends ImageUser {
   readonly reference: string
+  readonly platform: string | undefined
   /** Undefined if the image exists or must be pulled. */
   readonly build?: Build | undefined
 }
@@ -54,12 +59,23 @@ interface ImageSource extends ImageUser {
 /** The name of the driver command among the services that Compose builds or pulls. */
 const driverName = 'firedrill-driver'
 
-async function inspectImage(docker: Dockerode, reference: string, locate: (message: string) => string): Promise<Image> {
-  const { RootFS, Config } = await docker.getImage(reference).inspect()
+const describeImage = ({ reference, platform }: ImageSource): string =>
+  platform === undefined ? reference : `${reference} for ${platform}`
+
+async function inspectImage(docker: Dockerode, source: ImageSource): Promise<Image> {
+  const { reference, platform, service } = source
+  const locate = (message: string): string => source.locate(service.image === undefined ? 'build' : 'image', message)
+  const variant = await inspectVariant(docker, reference, platform)
+  if (variant === null)
+    throw new EnvironmentError(
+      locate(`Docker has no image ${describeImage(source)}. Check that its base image exists for that platform.`),
+    )
+  const { RootFS, Config } = variant
   const problem = findImageLabelProblem(reference, Config)
   if (problem !== null) throw new EnvironmentError(locate(problem))
   return {
     reference,
+    platform,
     volumes: Object.keys(Config?.Volumes ?? {}),
     entrypoint: [Config?.Entrypoint ?? []].flat(),
     command: Config?.Cmd ?? [],
@@ -72,19 +88,34 @@ function userOf({ outline }: Definition, name: string, service: ComposeService):
   return { name, service, locate: (key, message) => outline.describe(name, [key], message) }
 }
 
-function builtFrom(user: ImageUser, build: Build): ImageSource {
-  const tag = hash('sha256', JSON.stringify({ ...build, platform: user.service['platform'] })).slice(0, 12)
-  return { ...user, build, reference: `firedrill-build/stack:${tag}` }
+const isBundled = (reference: string): boolean =>
+  imageNames.some((name) => reference.replace(/:.*/, '') === `firedrill-${name}`)
+
+/**
+ * The platform for every pull, build, inspection and container of a service. firedrill's own images exist only for the
+ * engine's platform, so the user's default applies neither to them nor to a build that starts from one.
+ */
+function platformOf({ service }: ImageUser, bases: readonly string[], { variables }: Definition): string | undefined {
+  if (typeof service['platform'] === 'string') return service['platform']
+  return bases.some(isBundled) ? undefined : variables['DOCKER_DEFAULT_PLATFORM'] || undefined
 }
 
-function findSource(user: ImageUser, { outline }: Definition): ImageSource {
-  const build = findBuild(user.service, outline)
-  return build === undefined ? { ...user, reference: String(user.service.image) } : builtFrom(user, build)
+function builtFrom(user: ImageUser, build: Build, definition: Definition): ImageSource {
+  const platform = platformOf(user, listBaseImages(build), definition)
+  const tag = hash('sha256', JSON.stringify({ ...build, platform })).slice(0, 12)
+  return { ...user, build, platform, reference: `firedrill-build/stack:${tag}` }
+}
+
+function findSource(user: ImageUser, definition: Definition): ImageSource {
+  const build = findBuild(user.service, definition.outline)
+  if (build !== undefined) return builtFrom(user, build, definition)
+  const reference = String(user.service.image)
+  return { ...user, reference, platform: platformOf(user, [reference], definition) }
 }
 
 /** Keeps the first source of each image, because concurrent builds of one tag conflict. */
 function distinct(sources: readonly ImageSource[]): ImageSource[] {
-  return [...Map.groupBy(sources, ({ reference }) => reference).values()].map((group) => group[0]!)
+  return [...Map.groupBy(sources, describeImage).values()].map((group) => group[0]!)
 }
 
 /** Runs one Compose command on a project that has only these services, and displays its progress. */
@@ -99,7 +130,9 @@ async function runCompose(
   const path = join(folder.path, 'compose.json')
   await writeFile(path, JSON.stringify(escapeDollars({ services, secrets: outline.project.secrets })))
   const cwd = dirname(settings.compose[0] ?? '')
-  const environment = { PWD: cwd, ...settings.environment, ...outline.grantedVariables }
+  // Each service states its platform, and one without a platform needs the engine's own.
+  const { DOCKER_DEFAULT_PLATFORM: _platform, ...stated } = settings.environment
+  const environment = { PWD: cwd, ...stated, ...outline.grantedVariables }
   const names = Object.keys(services)
   await context.step(`${argv[0]} the ${names.length === 1 ? 'image' : 'images'} of ${names.join(', ')}`, async () =>
     check(await context.runCompose(['-p', 'firedrill', '-f', path, ...argv], { cwd, environment })),
@@ -108,14 +141,17 @@ async function runCompose(
 
 async function pullMissing(sources: readonly ImageSource[], definition: Definition, context: PrepareContext) {
   const findMissing = async (): Promise<readonly ImageSource[]> => {
-    const ids = await Promise.all(sources.map(({ reference }) => context.findImageId(reference)))
-    return sources.filter((_source, index) => ids[index] === null)
+    const docker = context.dockerAt(undefined)
+    const found = await Promise.all(
+      sources.map(({ reference, platform }) => inspectVariant(docker, reference, platform)),
+    )
+    return sources.filter((_source, index) => found[index] === null)
   }
-  const refusal = ({ reference, locate }: ImageSource, reason: string): Error =>
+  const refusal = (source: ImageSource, reason: string): Error =>
     new EnvironmentError(
-      locate(
+      source.locate(
         'image',
-        `the image ${reference} does not exist locally and cannot be pulled (${reason}). Build it or correct its name.`,
+        `the image ${describeImage(source)} does not exist locally and cannot be pulled (${reason}). Build it or correct its name.`,
       ),
     )
   const missing = await findMissing()
@@ -123,7 +159,7 @@ async function pullMissing(sources: readonly ImageSource[], definition: Definiti
   const forbidden = missing.find(({ service }) => service['pull_policy'] === 'never')
   if (forbidden !== undefined) throw refusal(forbidden, 'its pull_policy is "never"')
   const services = Object.fromEntries(
-    missing.map(({ name, reference, service }) => [name, { image: reference, platform: service['platform'] }]),
+    missing.map(({ name, reference, platform }) => [name, { image: reference, platform }]),
   )
   // Without the option, one failure would cancel the other pulls, and all of them would seem to have failed.
   await runCompose(definition, context, ['pull', '--ignore-pull-failures'], services, async ({ stderr }) => {
@@ -142,14 +178,14 @@ function describeBuilds(targets: ImageSource[], definition: Definition): Record<
   const targetFor = (name: string): string => {
     const service = definition.outline.builders[name]
     if (service?.build === undefined) return name
-    const source = builtFrom(userOf(definition, name, service), service.build)
+    const source = builtFrom(userOf(definition, name, service), service.build, definition)
     const same = targets.find(({ reference }) => reference === source.reference)
     if (same === undefined) targets.push(source)
     return (same ?? source).name
   }
   const services: Record<string, ComposeEntry> = {}
   // The loop also visits the targets that it adds.
-  for (const { name, reference, service, build } of targets) {
+  for (const { name, reference, platform, build } of targets) {
     const { additional_contexts: contexts, platforms } = build!
     const changed = {
       // `tags` and `cache_to` would write to the user's own images, files or registry.
@@ -159,7 +195,7 @@ function describeBuilds(targets: ImageSource[], definition: Definition): Record<
       platforms: Array.isArray(platforms) && platforms.length === 1 ? platforms : undefined,
       additional_contexts: mapStrings(contexts, (text) => text.replace(/(?<=^service:).+/, targetFor)),
     }
-    services[name] = { image: reference, platform: service['platform'], build: { ...build, ...changed } }
+    services[name] = { image: reference, platform, build: { ...build, ...changed } }
   }
   return services
 }
@@ -223,12 +259,15 @@ export async function obtainImages(definition: Definition, context: PrepareConte
   await buildOutdated(built, definition, context)
 
   const images: Record<string, Image> = {}
-  for (const { name, reference, service, locate } of sources)
-    images[name] = await inspectImage(context.dockerAt(undefined), reference, (message) =>
-      locate(service.image === undefined ? 'build' : 'image', message),
-    )
+  for (const source of sources) images[source.name] = await inspectImage(context.dockerAt(undefined), source)
   const { [driverName]: own, ...services } = images
   return driver === undefined
     ? { services }
     : { services, driver: driver.service === undefined ? own : services[driver.service] }
+}
+
+/** Creates a container that never starts, from which the image's files can be read. The caller removes it. */
+export function createIdleContainer(docker: Dockerode, { reference, platform }: Image): Promise<Dockerode.Container> {
+  const options = { Image: reference, Entrypoint: ['none'], NetworkDisabled: true }
+  return docker.createContainer(platform === undefined ? options : { ...options, platform })
 }

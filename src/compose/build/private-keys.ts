@@ -11,7 +11,7 @@ import { extract } from 'tar-fs'
 import { isToolFolder, type Mounts } from './bind-mounts.ts'
 import type { ComposeService } from '../load/compose-model.ts'
 import { listFiles } from '../load/host-files.ts'
-import type { Images } from './images.ts'
+import { createIdleContainer, type Image, type Images } from './images.ts'
 import { displayPath } from '../load/source-file.ts'
 
 export interface PrivateKey {
@@ -102,8 +102,8 @@ async function idOfAccount(container: Dockerode.Container, name: string): Promis
  * The ID of the user that runs a service; undefined for root. Many images start as root and then switch to the owner of
  * their data folder.
  */
-async function findUserId(docker: Dockerode, image: string, service: ComposeService): Promise<number | undefined> {
-  const container = await docker.createContainer({ Image: image, Entrypoint: ['none'], NetworkDisabled: true })
+async function findUserId(docker: Dockerode, image: Image, service: ComposeService): Promise<number | undefined> {
+  const container = await createIdleContainer(docker, image)
   try {
     const { User, Volumes, WorkingDir } = (await container.inspect()).Config
     const [user = ''] = String((service['user'] as string | number | undefined) ?? User).split(':')
@@ -126,7 +126,7 @@ export async function findPrivateKeys(docker: Dockerode, sources: KeySources): P
   const uses = [...findKeyUses(sources)]
   const userIds = new Map<string, number | undefined>()
   for (const service of new Set(uses.map((use) => use.service)))
-    userIds.set(service, await findUserId(docker, sources.images[service]!.reference, sources.services.get(service)!))
+    userIds.set(service, await findUserId(docker, sources.images[service]!, sources.services.get(service)!))
   return [...Map.groupBy(uses, ({ path }) => path)].flatMap(([path, usesOfKey]) => {
     const named = usesOfKey.filter(({ isNamed }) => isNamed)
     const readers = new Set((named.length > 0 ? named : usesOfKey).flatMap(({ service }) => userIds.get(service) ?? []))

@@ -408,6 +408,7 @@ class WorldFile {
       ...Object.fromEntries(namespaces),
       ...this.#joinNetwork(service, settings),
       image: image.reference,
+      platform: image.platform,
       labels: labelsOfCopy(definition.topology.allow, settings.labels),
       // NO_PROXY disables the proxies from ~/.docker/config.json, which Compose passes to every container.
       environment: {
@@ -489,6 +490,7 @@ class WorldFile {
       throw new TypeError('the workload is not a command')
     return escapeDollars({
       image: image.reference,
+      platform: image.platform,
       labels: labelsOfCopy(topology.allow, {}),
       ...driverLimits,
       init: true,

@@ -29,3 +29,19 @@ for (const [name, stated, own] of forms)
     const [program, ...argv] = entrypoint as string[]
     assert.equal(execFileSync(program!, argv, { encoding: 'utf8' }), `${own}--secret|it's $1|`)
   })
+
+test("the server gets its options after a script that ends with the image's entrypoint", () => {
+  const service = composeService.parse({ command: ['sh', '-euc', '/usr/bin/env printf "%s|" "$(echo a b)"'] })
+  const { entrypoint } = withServerOptions(service, image, /server/, ['--secret'])
+  const [program, ...argv] = entrypoint as string[]
+  assert.equal(execFileSync(program!, argv, { encoding: 'utf8' }), 'a b|--secret|')
+})
+
+test('an image without a command is refused, also if the service adds options', () => {
+  const empty = { ...image, reference: 'db:1', entrypoint: [], command: [] }
+  for (const stated of [{}, { command: '--port 1' }])
+    assert.throws(
+      () => withServerOptions(composeService.parse(stated), empty, /server/, []),
+      /no command for the image db:1/,
+    )
+})

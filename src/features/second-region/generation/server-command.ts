@@ -1,6 +1,7 @@
 // Adds options to the command line of a replicated server, whichever way its image and its service start it. Pure.
 import { posix } from 'node:path'
 import { replicaOptionsFile } from '#databases/replication.ts'
+import { EnvironmentError } from '#util/errors.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import type { ComposeService } from '#compose/load/compose-model.ts'
 import type { Image } from '#compose/build/images.ts'
@@ -23,7 +24,10 @@ function argvOf({ entrypoint, command }: ComposeService, image: Image): readonly
   return [...(image.entrypoint ?? []), ...wordsOf(command ?? image.command ?? [])]
 }
 
-/** @param program matches the name of the server, with which a script for `sh -c` may end */
+/**
+ * @param program matches the name of the server. A script for `sh -c` may end with it, or with the image's entrypoint
+ * @throws EnvironmentError if neither the image nor the service names a program
+ */
 export function withServerOptions(
   service: ComposeService,
   image: Image,
@@ -31,11 +35,14 @@ export function withServerOptions(
   options: readonly string[],
 ): ComposeService {
   const argv = argvOf(service, image)
+  if (argv[0] === undefined || argv[0].startsWith('-'))
+    throw new EnvironmentError(
+      `Docker reports no command for the image ${image.reference}, so its server cannot get the options for replication. If the image is for another CPU, set the service's "platform" and use Docker 28.1 or later. Otherwise, set its "entrypoint"`,
+    )
+  const launcher = posix.basename(image.entrypoint?.at(-1) ?? '')
+  const programs = launcher === '' ? program.source : `${program.source}|${RegExp.escape(launcher)}`
   const suffix = `${options.map(shellQuote).join(' ')} $(cat ${replicaOptionsFile} 2>/dev/null)`
-  const endsWithServer = new RegExp(
-    String.raw`(^|[\s/;&])(${program.source})( (\\.|'[^']*'|"[^"]*"|[^;&|\n\\'"])*)?$`,
-    's',
-  )
+  const endsWithServer = new RegExp(String.raw`(^|[\s/;&])(${programs})( (\\.|'[^']*'|"[^"]*"|[^;&|\n\\'"])*)?$`, 's')
   const scriptIndex = argv.findIndex(
     (word, index) => /^-\w*c$/.test(argv[index - 1] ?? '') && endsWithServer.test(word.trimEnd()),
   )

@@ -10,15 +10,15 @@ import { EnvironmentError } from '#util/errors.ts'
 import { isWithinPath } from '#util/paths.ts'
 import { addedVolumePrefix, type ComposeProject } from '#compose/load/compose-model.ts'
 import type { Definition } from '#compose/load/definition.ts'
-import type { Images } from '#compose/build/images.ts'
+import { createIdleContainer, type Image, type Images } from '#compose/build/images.ts'
 import { withServerOptions } from './server-command.ts'
 
 /**
  * Finds the nearest folder that the image has. Docker fills a new volume with the image's files and owners, but root
  * would own a folder that the image lacks.
  */
-async function findNearestFolder(docker: Dockerode, image: string, path: string): Promise<string> {
-  const container = await docker.createContainer({ Image: image, Entrypoint: ['none'], NetworkDisabled: true })
+async function findNearestFolder(docker: Dockerode, image: Image, path: string): Promise<string> {
+  const container = await createIdleContainer(docker, image)
   // The suffix `/.` makes the request fail if the path is a file.
   const isFolder = async (candidate: string): Promise<boolean> => {
     const response = (await container.infoArchive({ path: `${candidate}/.` }).catch(() => null)) as Readable | null
@@ -50,7 +50,7 @@ export async function withSharedVolumes(
     const image = images.services[service]!
     const mounted = [...project.services[service]!.volumes.map(({ target }) => target), ...image.volumes]
     if (mounted.some((target) => isWithinPath(target, path))) continue
-    const target = await findNearestFolder(docker, image.reference, path)
+    const target = await findNearestFolder(docker, image, path)
     // Add no volume if the image lacks the default data folder. The running database reports its real folder later.
     if (index >= copies.length && target !== path) continue
     if (target === '/') {
