@@ -75,7 +75,17 @@ export const providers: Readonly<Record<string, Provider>> = {
     sources: {
       'A flexible server for Postgres changes its DNS record after 60 to 120 s':
         'https://learn.microsoft.com/azure/postgresql/flexible-server/concepts-high-availability',
-      'A flexible server for MySQL also changes its DNS record after 60 to 120 s':
+      'A flexible server for MySQL does so too if it has VNet integration, or has no load balancer yet':
+        'https://learn.microsoft.com/azure/mysql/flexible-server/concepts-high-availability',
+    },
+  },
+  'azure-mysql-load-balancer': {
+    label: 'Azure Database behind a load balancer',
+    databases: ['mysql'],
+    modes: ['reset'],
+    downtimeMs: 120_000,
+    sources: {
+      'A flexible server with public access or a private link keeps its address, if it was created or migrated since October 2025. A failover takes up to 120 s':
         'https://learn.microsoft.com/azure/mysql/flexible-server/concepts-high-availability',
     },
   },
