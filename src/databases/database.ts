@@ -108,6 +108,8 @@ export interface DraftHints {
   /** The server's environment variables, in order of preference. */
   readonly variables?: { readonly [Part in 'user' | 'password' | 'database']?: readonly string[] }
   readonly defaultUser?: string
+  /** The administrator of a well-known image that replaces `defaultUser`. */
+  readonly userOfImage?: (image: string) => string | undefined
   /** The variables with the password of `defaultUser`, in images whose `user` is no administrator. */
   readonly adminPassword?: readonly string[]
   readonly defaultDatabase?: string

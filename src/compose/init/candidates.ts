@@ -1,9 +1,10 @@
 // Classifies each container of a compose file for `init`, for example as a database, a proxy or a one-off job.
 import { type ComposeService, otherNames, statedPorts } from '../load/compose-model.ts'
 import { findReplicationSource } from '../load/dependency-roles.ts'
-import type { Outline } from '../load/outline.ts'
+import { type Outline, variablesOfService } from '../load/outline.ts'
 import { listInstances } from '../load/placement.ts'
 import { commandLine, configurationOf, recognize, type ServiceKind } from '../load/recognize.ts'
+import type { Variables } from '../load/source-file.ts'
 import type { Instance } from '../topology.ts'
 
 export interface Candidate extends Instance {
@@ -12,6 +13,8 @@ export interface Candidate extends Instance {
   readonly kind: ServiceKind | undefined
   /** The service's configuration, from `configurationOf`. */
   readonly text: string
+  /** The service's own variables, including those that it reads from secrets. */
+  readonly variables: Variables
   /** The service that this one replicates. */
   readonly replicaOf: string | undefined
 }
@@ -45,7 +48,8 @@ export function listCandidates(outline: Outline): Group {
       const isJob = instance.role === 'job' || (seemsToExit && !restarts)
       const kind = isJob ? 'job' : recognize(instance.source, settings)
       const replicaOf = findReplicationSource(outline, instance.source)
-      return { ...instance, settings, kind, text: configurationOf(settings), replicaOf }
+      const variables = variablesOfService(outline, instance.source)
+      return { ...instance, settings, kind, text: configurationOf(settings), variables, replicaOf }
     })
     .toSorted((left, right) => left.service.localeCompare(right.service, 'en', { numeric: true }))
 }

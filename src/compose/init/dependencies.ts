@@ -63,7 +63,8 @@ function draftStore(context: Context, candidate: Candidate): DraftedDependency {
   const isDatabase = database.service.purpose === 'database'
   // A replica of a database has the accounts of its source.
   const owner = context.all.find(({ source }) => isDatabase && source === candidate.replicaOf) ?? candidate
-  const url = databaseUrl(context, [owner], addressOf(candidate))
+  const variables = { ...candidate.variables, ...context.variables }
+  const url = databaseUrl({ ...context, variables }, [owner], addressOf(candidate))
   return isDatabase || url.question === undefined ? { candidate, key: 'url', ...url } : byPort
 }
 

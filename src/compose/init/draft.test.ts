@@ -24,6 +24,8 @@ const files = {
 }
 const trusting = 'command: pg_autoctl create postgres --auth trust, environment: { PGUSER: me, PGDATABASE: shop }'
 const postgres = 'image: postgres, environment: [POSTGRES_PASSWORD=hunter2]'
+const redisWith = (name: string, password: string): string =>
+  `${name}: { command: [sh, -c, 'redis-server --requirepass $$REDIS_PASSWORD'], environment: [REDIS_PASSWORD=${password}] }`
 const socket = 'volumes: [/var/run/docker.sock:/s]'
 const app = (check: string, database = 'db'): string =>
   `web: { image: 'shop:postgres', depends_on: [${database}], environment: [PORT=81], healthcheck: { test: '${check}' } }`
@@ -87,6 +89,23 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
   ['Galera', pair('db', 'image: mariadb-galera, environment: [MARIADB_ROOT_PASSWORD=$PW]'), /^primary: none/m],
   ['an empty password', pair('db', 'image: mysql, environment: [MYSQL_ALLOW_EMPTY_PASSWORD=Y]'), /root@db1,db2/],
   ['an app with Redis', `${web}, db: { image: redis }`, /^  db: { url: redis:\/\/db,/m],
+  [
+    'two servers whose passwords have the same name',
+    `${web}, db: { ${postgres} }, ${redisWith('queue', 'first-secret')}, ${redisWith('cache', 'second-secret')}`,
+    /^(?=.*:first-secret@queue)(?=.*:second-secret@cache)/s,
+  ],
+  [
+    'a password that a shell reads from a secret',
+    `${web}, db: { image: redis, secrets: [pw], environment: [AUTH_FILE=/run/secrets/pw],
+       command: [sh, -c, 'docker-entrypoint.sh --requirepass "$$(cat $$AUTH_FILE)"'] }`,
+    /:hunter2@db/,
+  ],
+  [
+    "Supabase's superuser, but not its HTTP service",
+    `${web}, db: { image: 'supabase/postgres:17', environment: [POSTGRES_PASSWORD=hunter2] },
+     meta: { image: supabase/postgres-meta, depends_on: [db] }`,
+    /^(?!.*meta:).*supabase_admin:hunter2@db/s,
+  ],
   [
     'a password file',
     `${web}, db: { image: postgres, secrets: [pw], environment: [POSTGRES_PASSWORD_FILE=/run/secrets/pw] }`,

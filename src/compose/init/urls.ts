@@ -39,12 +39,26 @@ function findVariable({ variables }: Context, members: Group, names: readonly st
   return undefined
 }
 
+/** The password in an option, which a shell may read from the file that a variable `NAME_FILE` names. */
+function readPasswordOption(members: Group, option: string) {
+  const file = /^\$\((?:cat +|< *)"?([^\s")]+)/.exec(option)?.[1]
+  if (file === undefined) return { name: '', value: option }
+  for (const { settings, variables } of members)
+    for (const [key, path] of Object.entries(settings.environment)) {
+      const name = key.replace(/_FILE$/, '')
+      if (path === file && name !== key) return { name, value: variables[name] }
+    }
+  return { name: '', value: undefined }
+}
+
 /** Returns '' if the database needs no password, and null if no variable has it. */
 function passwordReference(context: Context, members: Group): string | null {
   const [hints, text] = [draftHints(members[0]!.kind), textOf(members)]
   const option = hints.passwordOption?.exec(text)?.[1]
   const stated =
-    option === undefined ? findVariable(context, members, hints.variables?.password) : { name: '', value: option }
+    option === undefined
+      ? findVariable(context, members, hints.variables?.password)
+      : readPasswordOption(members, option)
   const needsNone = hints.noPassword?.test(text) ?? true
   if (stated === undefined) return needsNone ? '' : null
   // An empty password usually comes from a variable that the user has yet to set.
@@ -64,7 +78,7 @@ function findAdminVariable(context: Context, members: Group): string | undefined
 
 /** @param members servers with a built-in driver @param hosts replaces their addresses */
 export function databaseUrl(context: Context, members: Group, hosts = members.map(addressOf).join(',')): Answer {
-  const { kind, service } = members[0]!
+  const { kind, service, settings } = members[0]!
   const hints = draftHints(kind)
   const nameFrom = (names?: readonly string[]): string | undefined => {
     const { name, value = '' } = findVariable(context, members, names) ?? {}
@@ -74,7 +88,7 @@ export function databaseUrl(context: Context, members: Group, hosts = members.ma
   const password = passwordReference(context, members)
   // Prefer the administrator's login for a single server, because emulating its failover needs those privileges.
   const admin = members.length === 1 || password === null ? findAdminVariable(context, members) : undefined
-  const user = nameFrom(hints.variables?.user) ?? hints.defaultUser ?? ''
+  const user = nameFrom(hints.variables?.user) ?? hints.userOfImage?.(settings.image ?? '') ?? hints.defaultUser ?? ''
   const login = admin === undefined ? user + (password ?? ':${DB_PASSWORD}') : `${hints.defaultUser}:\${${admin}}`
   const isKnown = admin !== undefined || password !== null
   const database = nameFrom(hints.variables?.database) ?? hints.defaultDatabase

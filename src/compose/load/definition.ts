@@ -28,7 +28,14 @@ import { builtInPlaceholders } from './http-workload.ts'
 import { withLifecycle } from './lifecycle.ts'
 import { addMountedSecrets } from './mounted-secrets.ts'
 import { checkOmitted, withoutOmitted } from './omit.ts'
-import { type Outline, readOutline, refuseUnsetVariables, serviceVariables, writtenText } from './outline.ts'
+import {
+  type Outline,
+  readOutline,
+  refuseUnsetVariables,
+  serviceVariables,
+  variablesOfService,
+  writtenText,
+} from './outline.ts'
 import { findUnsafeSettings } from './permissions.ts'
 import { placeInstances } from './placement.ts'
 import { recognize } from './recognize.ts'
@@ -93,7 +100,7 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
   )
   const own = expandVariables(file, { environment: stated.environment }, inherited, usedInEnvironment)
   const explicit = { ...environment, ...own.environment }
-  const { workload, setup, primary, dependencies } = stated
+  const { workload, setup, primary } = stated
   const complete = await readOutline(compose, explicit)
   checkOmitted(file, complete, stated.omit)
   const outline = withoutOmitted(complete, stated.omit)
@@ -106,8 +113,14 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
     ...explicit,
     PWD: outline.values['PWD'],
   }
-  const expanded = expandVariables(file, { workload, setup, primary, dependencies }, variables, used)
-  const settings = { ...stated, compose, ...own, ...expanded }
+  const expanded = expandVariables(file, { workload, setup, primary }, variables, used)
+  const dependencies: Record<string, TopologySettings['dependencies'][string]> = {}
+  for (const [name, entry] of Object.entries(stated.dependencies)) {
+    // Two servers may have different passwords in variables of the same name.
+    const visible = { ...variablesOfService(outline, name), ...variables }
+    Object.assign(dependencies, expandVariables(file, { dependencies: { [name]: entry } }, visible, used).dependencies)
+  }
+  const settings = { ...stated, compose, ...own, ...expanded, dependencies }
   if (used[adminPasswordVariable] !== undefined) setAdminPassword(outline, used[adminPasswordVariable])
   const referenced = [...outline.variables, ...Object.keys(used)]
   const externalNames = referenced.filter((name) => !(name in own.environment))

@@ -147,3 +147,9 @@ export function serviceVariables({ services, project, grantedVariables }: Outlin
   const agreed = byName.values().filter((group) => new Set(group.map(([, value]) => value)).size === 1)
   return Object.fromEntries(agreed.map((group) => group[0]!)) as Variables
 }
+
+/** The variables of one service, on whose values the others may disagree. Empty if there is no such service. */
+export function variablesOfService(outline: Outline, name: string): Variables {
+  const services = new Map(outline.services.entries().filter(([other]) => other === name))
+  return serviceVariables({ ...outline, services })
+}

@@ -72,10 +72,11 @@ function recognizeByLogin(name: string, { environment }: ComposeService): Servic
 }
 
 /**
- * The suffix of a client's name, as in `kafka-consumer` or `acme/redis-demo`. A server's name ends with its product, as
+ * The suffix of a client's name, as in `kafka-consumer` or `supabase/postgres-meta`. A server's name ends with its product, as
  * in `api-redis`.
  */
-const clientSuffix = /[-_](app|api|web|backend|demo|example|worker|producer|consumer|publisher|subscriber)s?[-_]?\d*$/
+const clientSuffix =
+  /[-_](app|api|web|http|meta|mcp|backend|demo|example|worker|producer|consumer|publisher|subscriber)s?[-_]?\d*$/
 const appLaunchers =
   /^(node|np[mx]|yarn|pnpm|bun|deno|python[\d.]*|gunicorn|uvicorn|flask|celery|bundle|rails|ruby|php|dotnet)$/
 

@@ -35,6 +35,7 @@ export const database: Database = {
       database: ['POSTGRES_DB', 'POSTGRESQL_DATABASE', 'PGDATABASE', 'POSTGRES_USER'],
     },
     defaultUser: 'postgres',
+    userOfImage: (image) => (/\bsupabase\/postgres(:|@|$)/.test(image) ? 'supabase_admin' : undefined),
     adminPassword,
     defaultDatabase: 'postgres',
     noPassword: /\btrust\b|ALLOW_EMPTY_PASSWORD=yes/,

@@ -34,7 +34,7 @@ export const database: Database = {
   },
   init: {
     variables: { password: ['REDIS_PASSWORD', 'VALKEY_PASSWORD'] },
-    passwordOption: /requirepass[ "']*([^\s"']*)/,
+    passwordOption: /requirepass[ "']*(\$\(.*?\)|[^\s"']*)/,
     port: /^(?:REDIS|VALKEY)_PORT_NUMBER=(\d+)/m,
     promoter: /sentinel|(redis|valkey)-cluster|cluster[-_]enabled[ ="']+yes/i,
     proxyPorts: [6379],
