@@ -8,11 +8,12 @@ import { devNull } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { z } from 'zod'
+import { withVersion } from '#schema/migrations/index.ts'
 import { formatMs } from '#schema/values.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
-import { readJsonFile } from '#util/files.ts'
 import type { Redact } from '#util/secrets.ts'
+import { readStoredFile } from '#util/stored-file.ts'
 import { pause } from '#util/wait.ts'
 import { faultsFolder, firedrill } from '#world/host/checkout.ts'
 import { killProcessGroup } from '#world/host/detached.ts'
@@ -41,11 +42,13 @@ export type CommandEntry = z.infer<typeof commandEntry>
 
 const fileOf = (id: string): string => join(faultsFolder, `${id}.json`)
 export const lockOf = (id: string): string => join(faultsFolder, `${id}.lock`)
-export const readCommandEntry = (id: string): Promise<CommandEntry | null> => readJsonFile(fileOf(id), commandEntry)
+export const readCommandEntry = (id: string): Promise<CommandEntry | null> =>
+  readStoredFile('command-fault', fileOf(id), commandEntry)
 
 export function writeCommandEntry(entry: CommandEntry, redact: Redact): void {
   const file = fileOf(entry.id)
-  writeFileSync(`${file}.new`, JSON.stringify({ ...entry, heal: redact(entry.heal) }), { mode: 0o600, flush: true })
+  const stored = withVersion('command-fault', { ...entry, heal: redact(entry.heal) })
+  writeFileSync(`${file}.new`, JSON.stringify(stored), { mode: 0o600, flush: true })
   renameSync(`${file}.new`, file)
 }
 

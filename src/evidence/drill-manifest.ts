@@ -4,7 +4,9 @@ import { createReadStream, existsSync } from 'node:fs'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { currentVersion } from '#schema/migrations/index.ts'
 import { parseJson } from '#util/parse-json.ts'
+import { upgrade } from '#util/stored-file.ts'
 
 /** Files covered by the manifest. Reports are excluded because they can be regenerated. */
 const evidence = [
@@ -28,7 +30,10 @@ type FileSum = z.infer<typeof fileSum>
 const fileName = z
   .string()
   .refine((name) => isEvidence(name) || /^(exports\/\w[\w.-]*|cases\/\w[\w.-]*\/manifest\.json)$/.test(name))
-const manifestFile = z.object({ schemaVersion: z.literal(1), files: z.record(fileName, fileSum) })
+const manifestFile = z.object({
+  schemaVersion: z.literal(currentVersion('manifest')),
+  files: z.record(fileName, fileSum),
+})
 
 /** The folder of a case's record, within that of its drill. */
 export const caseFolder = (folder: string, name: string): string => join(folder, 'cases', name)
@@ -60,7 +65,7 @@ export async function writeManifest(folder: string): Promise<void> {
     ...(await listCases(folder)).map((name) => `cases/${name}/manifest.json`),
   ].sort()
   const sums = await Promise.all(present.map(async (name) => [name, await checksumFile(join(folder, name))] as const))
-  const manifest = { schemaVersion: 1, files: Object.fromEntries(sums) }
+  const manifest = { schemaVersion: currentVersion('manifest'), files: Object.fromEntries(sums) }
   await writeFile(join(folder, 'manifest.json'), `${JSON.stringify(manifest, null, 2)}\n`)
 }
 
@@ -80,13 +85,14 @@ function difference(name: string, expected: FileSum, actual: FileSum): string | 
   return `${name} was changed after the drill: ${detail} (sha256 ${actual.sha256.slice(0, 12)}…, expected ${expected.sha256.slice(0, 12)}…)`
 }
 
+/** @throws NewerRelease */
 export async function checkManifest(folder: string): Promise<IntegrityResult> {
   const path = join(folder, 'manifest.json')
   if (!existsSync(path))
     return { manifestSha256: null, changed: ['manifest.json is missing, so the files cannot be verified'] }
   const text = await readFile(path, 'utf8')
   const manifestSha256 = createHash('sha256').update(text).digest('hex')
-  const parsed = manifestFile.safeParse(parseJson(text))
+  const parsed = manifestFile.safeParse(upgrade('manifest', parseJson(text), path).content)
   if (!parsed.success) return { manifestSha256, changed: ['manifest.json is invalid'] }
   const listed = parsed.data.files
   const unlisted = (await readdir(folder)).filter((name) => isEvidence(name) && listed[name] === undefined)

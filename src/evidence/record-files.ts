@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { finalDeliveries } from '#schema/journal/delivery.ts'
 import { logSource } from '#schema/journal/diagnosis.ts'
 import { evidence } from '#schema/record/evidence.ts'
+import { currentVersion } from '#schema/migrations/index.ts'
 import { entryName } from '#schema/names.ts'
 import { linearizability, resultTable } from '#schema/journal/consistency.ts'
 import { environment, faultRecord, stall, stepRecord } from '#schema/journal/journal.ts'
@@ -19,6 +20,7 @@ import { tableReads } from '#schema/load/key-tables.ts'
 import { retriedWrite } from '#schema/load/read-paths.ts'
 import { readValue } from '#schema/load/workload.ts'
 import { firstIssue } from '#util/errors.ts'
+import { upgrade } from '#util/stored-file.ts'
 import { stackFacts } from '#schema/record/stack-facts.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 
@@ -78,7 +80,7 @@ const dataSetRecord = z.object({
 
 /** record.json */
 const recordFile = z.object({
-  schemaVersion: z.literal(3),
+  schemaVersion: z.literal(currentVersion('record')),
   drill: z.string(),
   runbookName: z.string(),
   hadLeftoverState: z.boolean().optional(),
@@ -133,6 +135,8 @@ const finalReadsFile = dataSetReads.extend({ otherDataSets: mapOf(dataSetReads).
 
 export type RecordLines = Pick<DrillRecord, 'operations' | 'events' | 'samples' | 'logs'>
 
+export const noLines: RecordLines = { operations: [], events: [], samples: [], logs: [] }
+
 function toJsonValue(_key: string, value: unknown): unknown {
   if (value instanceof Set) return [...value]
   if (value instanceof Map) return Object.fromEntries(value)
@@ -142,7 +146,7 @@ function toJsonValue(_key: string, value: unknown): unknown {
 export function recordText(record: DrillRecord): string {
   const { operations: _ops, events: _events, samples: _samples, logs: _logs, finalReads: _final, ...rest } = record
   const otherDataSets = record.otherDataSets?.map(({ finalReads: _reads, ...own }) => own)
-  return `${JSON.stringify({ schemaVersion: 3, ...rest, otherDataSets }, toJsonValue, 2)}\n`
+  return `${JSON.stringify({ schemaVersion: currentVersion('record'), ...rest, otherDataSets }, toJsonValue, 2)}\n`
 }
 
 export function finalReadsText({ finalReads, otherDataSets: others }: DrillRecord): string {
@@ -150,23 +154,27 @@ export function finalReadsText({ finalReads, otherDataSets: others }: DrillRecor
   return `${JSON.stringify({ ...finalReads, otherDataSets }, toJsonValue)}\n`
 }
 
-/** @throws Error with a one-line message that names the file and its first problem */
-function parse<Shape extends z.ZodType>(name: string, text: string, shape: Shape): z.infer<Shape> {
-  let json: unknown
+function jsonOf(name: string, text: string): unknown {
   try {
-    json = JSON.parse(text)
+    return JSON.parse(text)
   } catch (error) {
     throw new Error(`${name} is not valid JSON (${(error as Error).message})`, { cause: error })
   }
+}
+
+/** @throws Error with a one-line message that names the file and its first problem */
+function validate<Shape extends z.ZodType>(name: string, json: unknown, shape: Shape): z.infer<Shape> {
   const parsed = shape.safeParse(json)
   if (parsed.success) return parsed.data
   throw new Error(`${name} is invalid (${firstIssue(parsed.error)})`)
 }
 
-/** @throws Error with a one-line message if either file is invalid */
+/** @throws NewerRelease; Error with a one-line message if either file is invalid */
 export function parseRecord(recordJson: string, finalReadsJson: string, lines: RecordLines): DrillRecord {
-  const { schemaVersion: _, otherDataSets: others, ...rest } = parse('record.json', recordJson, recordFile)
-  const { otherDataSets: otherReads, ...finalReads } = parse('final-reads.json', finalReadsJson, finalReadsFile)
+  const { content } = upgrade('record', jsonOf('record.json', recordJson), 'record.json')
+  const { schemaVersion: _, otherDataSets: others, ...rest } = validate('record.json', content, recordFile)
+  const readsJson = jsonOf('final-reads.json', finalReadsJson)
+  const { otherDataSets: otherReads, ...finalReads } = validate('final-reads.json', readsJson, finalReadsFile)
   const record = { ...rest, finalReads, ...lines }
   if (others === undefined) return record
   const otherDataSets = others.map((dataSet) => {

@@ -8,6 +8,7 @@ import type { ActionSpec, RunbookDefaults } from '#schema/runbook/runbook.ts'
 import type { DataSets, Roles } from '#schema/topology/data-set.ts'
 import { labelledConditions } from '#util/wait.ts'
 import { listServices, registerDeployment } from '#world/registry.ts'
+import { successorRules } from '#schema/migrations/former-rules.ts'
 import { operatorCommands } from '#schema/names.ts'
 import type { JudgeExtensions } from '#judge/journal/journal.ts'
 import type { Presentation } from '#judge/rules/presentation.ts'
@@ -93,8 +94,8 @@ export function ruleOf({ id }: { readonly id: string }): RuleProperties {
 }
 
 /** How reports present the rule with this ID. */
-export function presentationOf(result: { readonly id: string }): Presentation {
-  return ruleOf(result).presentation ?? {}
+export function presentationOf({ id }: { readonly id: string }): Presentation {
+  return ruleOf({ id: successorRules.get(id) ?? id }).presentation ?? {}
 }
 
 /** The additions to the judge for a topology. The judge itself uses no registry. */

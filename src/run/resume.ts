@@ -4,7 +4,7 @@ import { hash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { caseFolder, checkManifest, listCases } from '#evidence/drill-manifest.ts'
 import { listDrillFolders } from '#evidence/drill-folder.ts'
-import { readJournal } from '#report/stored/past-drill.ts'
+import { readStoredJournal } from '#report/stored/past-drill.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -31,7 +31,9 @@ async function readIntactCases(drillFolder: string): Promise<readonly DrillResul
   const cases: DrillResult[] = []
   for (const name of await listCases(drillFolder)) {
     const folder = caseFolder(drillFolder, name)
-    const journal = await readJournal(folder)
+    const { journal, isMigrated } = await readStoredJournal(folder)
+    // Its cases have the results of other rules, which cannot be combined with today's.
+    if (isMigrated) return []
     if ((await checkManifest(folder)).changed.length === 0) cases.push({ folder, journal })
   }
   return cases

@@ -1,6 +1,8 @@
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
-import { reportDrill } from '#report/stored/past-drill.ts'
+import { DrillTooOld, reportDrill } from '#report/stored/past-drill.ts'
 import { exitCodes } from '#schema/journal/journal.ts'
 import { EnvironmentError, messageOf, UserError } from '#util/errors.ts'
 import { recomputeDrill } from '#run/stored/recompute.ts'
@@ -44,7 +46,24 @@ export function registerReport(program: Command): void {
 
 async function report(names: readonly string[], options: ReportOptions): Promise<void> {
   if (names.length > 1) throw new EnvironmentError('specify one drill')
-  return showDrill(names[0], options).catch(explainDamagedFiles)
+  try {
+    await showDrill(names[0], options)
+  } catch (error) {
+    if (error instanceof DrillTooOld && !options.json && !options.recompute)
+      return showOwnReports(error.folder, options)
+    explainDamagedFiles(error)
+  }
+}
+
+/** Shows the reports that a drill's own release has written. */
+async function showOwnReports(folder: string, options: ReportOptions): Promise<void> {
+  const [page, markdown] = [join(folder, 'report.html'), join(folder, 'report.md')]
+  const reports = [page, markdown].filter((file) => existsSync(file))
+  const problem = `${displayPath(folder)} comes from a release of firedrill that is too old for this one to read`
+  if (reports.length === 0) throw new EnvironmentError(`${problem}, and it has no reports. Open it with that release`)
+  if (options.open && reports.includes(page)) await openInBrowser(page)
+  else if (reports.includes(markdown)) print(await readFile(markdown, 'utf8'))
+  printNotice(`${problem}. Its own reports are ${reports.map(displayPath).join(' and ')}`)
 }
 
 async function showDrill(drill: string | undefined, options: ReportOptions): Promise<void> {
@@ -60,12 +79,20 @@ async function showDrill(drill: string | undefined, options: ReportOptions): Pro
   else if (options.verbose ?? !options.open) printDrill(past, options, rerun)
   if (options.open) await openInBrowser(page)
   else if (options.json) printNotice(`report: ${displayPath(page)}`)
+  if (past.keepsReports)
+    printNotice(
+      'an earlier release wrote the reports of this drill, so they were kept; to regenerate them, move report.html away',
+    )
   reportProblems(integrity.changed)
 }
 
 async function recompute(drill: string | undefined, options: ReportOptions): Promise<void> {
-  const { folder, journal, integrity, different, seedMismatches } = await recomputeDrill(options.out, drill)
+  const { folder, journal, isMigrated, integrity, different, seedMismatches } = await recomputeDrill(options.out, drill)
   if (options.json === true) print(JSON.stringify(journal, null, 2))
+  if (isMigrated)
+    printNotice(
+      'an earlier release saved this drill, so only its verdict, its problems, its RTO, its RPO and its counts are compared',
+    )
   reportProblems([...integrity.changed, ...seedMismatches, ...different])
   if (different.length === 0)
     printNotice(

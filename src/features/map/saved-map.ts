@@ -18,19 +18,22 @@ import {
   savedMap,
   worstAllowed,
 } from './schema.ts'
+import { withVersion } from '#schema/migrations/index.ts'
 import { formatCount } from '#schema/values.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { displayPath } from '#util/files.ts'
+import { upgrade } from '#util/stored-file.ts'
 
 type SavedCase = SavedMap['cases'][string]
 
 const header = ` "firedrill map" fails if a dependency is new, or if a cell gets worse: ok, slow, fails, hangs.
  Accept a change with "firedrill map --save".`
 
-/** Returns undefined if there is no such file. @throws RunbookInvalid */
+/** Returns undefined if there is no such file. @throws RunbookInvalid or NewerRelease */
 export async function readSavedMap(path: string): Promise<SavedMap | undefined> {
   if (!existsSync(path)) return undefined
   const file = await readSourceFile(displayPath(path))
+  upgrade('saved-map', file.data, displayPath(path))
   const { data } = savedMap.safeParse(file.dataFor(savedMap))
   if (data === undefined)
     throw new RunbookInvalid(file.schemaProblems(savedMap).map((problem) => file.describe(problem)))
@@ -96,7 +99,7 @@ function merge({ map, mapBasis, cases: results = [] }: Journal, previous: SavedM
 
 /** Formats the saved map with one line for each case. */
 function formatSavedMap(saved: SavedMap): string {
-  const document = new Document(saved, { aliasDuplicateObjects: false })
+  const document = new Document(withVersion('saved-map', saved), { aliasDuplicateObjects: false })
   document.commentBefore = header
   visit(document, {
     Collection(_key, node, ancestors) {

@@ -60,6 +60,7 @@ const savedCell = z
 
 /** The file `firedrill-map.yaml`. */
 export const savedMap = z.strictObject({
+  schemaVersion: z.int().optional(),
   /** Requests per second. A higher rate can make a cell worse. */
   rate: z.number().positive(),
   dependencies: z.array(z.string().regex(/^\S+ -> \S+$/, 'expected CALLER -> CALLEE, such as app -> db')),

@@ -4,7 +4,8 @@ import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { z } from 'zod'
-import { readJsonFile } from '#util/files.ts'
+import { withVersion } from '#schema/migrations/index.ts'
+import { readStoredFile } from '#util/stored-file.ts'
 import { firedrill, userFolder } from '#world/host/checkout.ts'
 import { inspectFileLock, tryLock } from '#world/host/process-lock.ts'
 import { shellQuote } from '#util/shell-quote.ts'
@@ -33,7 +34,8 @@ export async function isRunning(run: string): Promise<boolean> {
   return (await inspectFileLock(lockOf(run))).state === 'held'
 }
 
-export const readRunEntry = (run: string): Promise<RunEntry | null> => readJsonFile(fileOf(run), runEntry)
+export const readRunEntry = (run: string): Promise<RunEntry | null> =>
+  readStoredFile('run-entry', fileOf(run), runEntry)
 
 /** The runs that ended without removing their data, and no longer need it. */
 export async function listAbandonedRuns(): Promise<readonly string[]> {
@@ -50,7 +52,7 @@ export async function listAbandonedRuns(): Promise<readonly string[]> {
 export function writeRunEntry(run: string, entry: RunEntry): void {
   try {
     mkdirSync(runsFolder, { recursive: true })
-    writeFileSync(`${fileOf(run)}.new`, JSON.stringify(entry))
+    writeFileSync(`${fileOf(run)}.new`, JSON.stringify(withVersion('run-entry', entry)))
     renameSync(`${fileOf(run)}.new`, fileOf(run))
   } catch {
     // Remove the outdated entry, which could make `firedrill cleanup` delete the data of an unfinished watch.

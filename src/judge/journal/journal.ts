@@ -1,6 +1,7 @@
 // Computes a drill's journal as a pure function of its record: measure, apply the rules, diagnose.
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { exitCodes, type Journal } from '#schema/journal/journal.ts'
+import { currentVersion } from '#schema/migrations/index.ts'
 import type { Analysis, AnalysisInput } from '../measure/analysis.ts'
 import { buildHistory, type History } from '../measure/history/history.ts'
 import { type Drill, measureHistory } from '../measure/measure.ts'
@@ -51,7 +52,7 @@ function journalOf(drill: Drill, extensions: JudgeExtensions): Journal {
   const verdict = verdictOf(rules)
   const reasons = new Reasons()
   const journal: Journal = {
-    schemaVersion: 1,
+    schemaVersion: currentVersion('journal'),
     verdict,
     exitCode: exitCodes[verdict],
     runbook: record.runbookName,

@@ -93,7 +93,15 @@ function asCoreRule(rule: Rule<AnalysisInput>): Rule {
 
 /** Returns one result for each core rule and each added rule. */
 export function applyRules(drill: Drill, added: AddedRules): RuleResult[] {
-  return rulesOf(drill, added).map((rule) => applyRule(rule, drill, drill))
+  return rulesOf(drill, added).map((rule) => unlessUnrecorded(applyRule(rule, drill, drill), drill))
+}
+
+/** A rule is unknown if an earlier release did not record its evidence. */
+function unlessUnrecorded(result: RuleResult, { context }: Drill): RuleResult {
+  const { id, kind, status } = result
+  const gap = context.record.evidence.gaps?.[id]
+  if (gap === undefined || (gap.extent === 'partial' && status !== 'pass')) return result
+  return { id, kind, status: 'unknown', reason: `the release that ran this drill did not record ${gap.subject}` }
 }
 
 export interface InterimJudgment {

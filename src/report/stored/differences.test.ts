@@ -56,7 +56,7 @@ void test('comparing results ignores wording, but not statuses, counts or missin
     dataSets: { stock: { rules: [{ reason: wording }], incidents: [{ id: 'one', title: wording }] } },
   })
   const paths = (change: object): readonly unknown[] =>
-    diffJournalResults(text({ ...worded('old'), ...change }), text(worded('new'))).map(
+    diffJournalResults({ ...worded('old'), ...change }, text(worded('new'))).map(
       (difference) => difference.split(':')[0],
     )
   assert.deepEqual(paths({}), [])
@@ -64,5 +64,5 @@ void test('comparing results ignores wording, but not statuses, counts or missin
   assert.deepEqual(paths({ rules: [] }), ['rules[rto]'])
   assert.deepEqual(paths({ requests: { unknown: 2 } }), ['requests.unknown'])
   assert.deepEqual(paths({ unknown: {} }), ['unknown[rto.restoredMs]'])
-  assert.deepEqual(diffJournalResults('{', '{}'), ['journal.json is not valid JSON'])
+  assert.deepEqual(diffJournalResults(null, '{}'), ['journal.json is not valid JSON'])
 })

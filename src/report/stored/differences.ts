@@ -1,6 +1,7 @@
-import { truncate } from '#schema/names.ts'
-import { parseJson } from '#util/parse-json.ts'
 // Compares a stored journal with a recomputed one and lists the differences by path.
+import type { Journal } from '#schema/journal/journal.ts'
+import { type RuleResult, withholdsPass } from '#schema/journal/rules.ts'
+import { truncate } from '#schema/names.ts'
 
 const maxDifferences = 20
 const maxValueLength = 120
@@ -88,9 +89,30 @@ function adoptWording(stored: unknown, recomputed: unknown, path: string): unkno
 }
 
 /** Compares numbers, statuses, IDs and structure, but not the wording of messages. Returns no messages if they match. */
-export function diffJournalResults(journalJson: string, recomputedJson: string): readonly string[] {
-  const stored = parseJson(journalJson)
+export function diffJournalResults(stored: unknown, recomputedJson: string): readonly string[] {
   if (stored === null) return ['journal.json is not valid JSON']
   const recomputed: unknown = JSON.parse(recomputedJson)
   return diffJournals(adoptWording(stored, recomputed, ''), recomputed)
+}
+
+function mainResultsOf({ verdict, requests, ackedWrites, rto, rpo, cases = [] }: Journal): object {
+  const ofCases = cases.map(({ name, journal }) => ({ name, ...(journal && mainResultsOf(journal)) }))
+  return { verdict, requests, ackedWrites, rto, rpo, cases: ofCases }
+}
+
+/** Lists the rules that fail or are unknown in one journal, and have another status in the other. */
+function diffRules(stored: Journal, recomputed: Journal): readonly string[] {
+  const ids = new Set([...stored.rules, ...recomputed.rules].filter(withholdsPass).map(({ id }) => id))
+  return [...ids].flatMap((id) => {
+    const isRule = (result: RuleResult): boolean => result.id === id
+    const [before, after] = [stored.rules.find(isRule), recomputed.rules.find(isRule)]
+    if (before?.status === after?.status) return []
+    const now = after === undefined ? 'this release has no such rule' : `it is now ${after.status}: ${after.reason}`
+    return `${id}: the journal says ${before?.status ?? 'nothing'}, and ${now}`
+  })
+}
+
+/** Compares the journal of an earlier release, which has other keys and rules, with a recomputed one. */
+export function diffMainResults(stored: Journal, recomputed: Journal): readonly string[] {
+  return [...diffJournals(mainResultsOf(stored), mainResultsOf(recomputed)), ...diffRules(stored, recomputed)]
 }

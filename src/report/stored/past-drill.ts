@@ -10,8 +10,10 @@ import type { Journal } from '#schema/journal/journal.ts'
 import { operation, type Operation } from '#schema/load/operation.ts'
 import { sample } from '#schema/record/sample.ts'
 import { timelineEvent } from '#schema/record/timeline.ts'
-import { EnvironmentError, firstIssue } from '#util/errors.ts'
+import { EnvironmentError, firstIssue, messageOf } from '#util/errors.ts'
+import { displayPath } from '#util/files.ts'
 import { parseJson } from '#util/parse-json.ts'
+import { upgrade } from '#util/stored-file.ts'
 import { journalText } from '#evidence/drill-folder.ts'
 import { caseFolder, checkManifest, type IntegrityResult, writeManifest } from '#evidence/drill-manifest.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
@@ -33,6 +35,10 @@ export async function readObservations(folder: string): Promise<Omit<RecordLines
     Array.fromAsync(readLines(join(folder, 'logs.ndjson'), logLine)),
   ])
   return { events: sortByTime(events), samples, logs }
+}
+
+export async function readLineFiles(folder: string): Promise<RecordLines> {
+  return { ...(await readObservations(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
 }
 
 /**
@@ -76,28 +82,60 @@ export async function requireRegularFiles(folder: string): Promise<void> {
   )
 }
 
-/** @throws EnvironmentError if the journal is invalid or a drill file is not a regular file */
-export async function readJournal(folder: string): Promise<Journal> {
+/** The drill is from before the oldest release whose files can be migrated. */
+export class DrillTooOld extends EnvironmentError {
+  readonly folder: string
+  constructor(folder: string) {
+    super(
+      `${displayPath(folder)} comes from a release of firedrill that is too old for this one to read. Only its own reports can be shown; to see them, run report without --json or --recompute`,
+    )
+    this.folder = folder
+  }
+}
+
+/** Whether the manifest proves that no file was edited or truncated, so that an invalid one has another cause. */
+export async function isIntact(folder: string): Promise<boolean> {
+  return (await checkManifest(folder)).changed.length === 0
+}
+
+export interface StoredJournal {
+  readonly journal: Journal
+  /** Whether an earlier release wrote it in another shape. */
+  readonly isMigrated: boolean
+}
+
+/** @throws NewerRelease, DrillTooOld, or EnvironmentError if the journal is invalid or a file is not a regular one */
+export async function readStoredJournal(folder: string): Promise<StoredJournal> {
   await requireRegularFiles(folder)
   const file = join(folder, 'journal.json')
   const text = await readFile(file, 'utf8')
+  const invalid = (problem: string) =>
+    new EnvironmentError(
+      `${file} is not a valid journal: ${problem}. It is damaged; restore it or choose another drill`,
+    )
+  let json: unknown
   try {
-    const parsed = journalSchema().safeParse(JSON.parse(text))
-    if (parsed.success) return parsed.data
-    throw new Error(firstIssue(parsed.error))
+    json = JSON.parse(text)
   } catch (error) {
-    throw new EnvironmentError(`${file} is not a valid journal: ${(error as Error).message}`, {
-      cause: error,
-    })
+    throw invalid(messageOf(error))
   }
+  const { content, isMigrated } = upgrade('journal', json, file)
+  const parsed = journalSchema().safeParse(content)
+  if (parsed.success) return { journal: parsed.data, isMigrated }
+  // The first releases wrote no manifest.
+  const isTooOld = isMigrated && (!existsSync(join(folder, 'manifest.json')) || (await isIntact(folder)))
+  throw isTooOld ? new DrillTooOld(folder) : invalid(firstIssue(parsed.error))
 }
+
+export const readJournal = async (folder: string): Promise<Journal> => (await readStoredJournal(folder)).journal
 
 /**
  * Reads a drill's observations, and record.json if possible. A missing or damaged record.json is not an error here: the
  * manifest check reports it, and the timeline only loses some detail.
  */
 async function readRecorded(folder: string) {
-  const record = parseJson(await readFile(join(folder, 'record.json'), 'utf8').catch(() => ''))
+  const file = join(folder, 'record.json')
+  const { content: record } = upgrade('record', parseJson(await readFile(file, 'utf8').catch(() => '')), file)
   return { ...(await readObservations(folder)), ...z.object({ evidence }).safeParse(record).data }
 }
 
@@ -143,14 +181,25 @@ export interface PastDrill {
   readonly integrity: IntegrityResult
 }
 
-/** @throws EnvironmentError if there is no such drill, or its files can't be read */
+export interface ReportedDrill extends PastDrill {
+  /** Set if the reports were not regenerated. */
+  readonly keepsReports?: true
+}
+
+/**
+ * Regenerates a drill's reports, unless an earlier release has written them. Those are a part of the user's evidence,
+ * and could not be written again.
+ * @throws EnvironmentError if there is no such drill, or its files can't be read
+ */
 export async function reportDrill(
   drillsFolder: string,
   drill: string | undefined,
   options: SummaryOptions = {},
-): Promise<PastDrill> {
+): Promise<ReportedDrill> {
   const folder = await findDrill(drillsFolder, drill)
-  const journal = await readJournal(folder)
+  const { journal, isMigrated } = await readStoredJournal(folder)
+  if (isMigrated && existsSync(join(folder, 'report.html')))
+    return { journal, folder, integrity: await checkManifest(folder), keepsReports: true }
   for (const result of journal.cases ?? [])
     if (result.journal !== undefined && overviewOf(journal) === undefined)
       await rewriteReports(caseFolder(folder, result.name), result.journal, options)

@@ -4,22 +4,26 @@ import { readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import type { CaseResult, Environment, Journal } from '#schema/journal/journal.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { parseJson } from '#util/parse-json.ts'
+import { NewerRelease, upgrade } from '#util/stored-file.ts'
 import { journalText } from '#evidence/drill-folder.ts'
 import { caseFolder, checkManifest, type IntegrityResult } from '#evidence/drill-manifest.ts'
 import { firedrillVersion } from '#evidence/environment.ts'
 import { journalOfCases } from '#judge/journal/cases.ts'
 import { computeJournal } from '#judge/journal/journal.ts'
 import { diagnoseWithProducts } from '#explain/products/products.ts'
-import { parseRecord } from '#evidence/record-files.ts'
+import { noLines, parseRecord } from '#evidence/record-files.ts'
 import { judgeExtensionsOf, registeredFeatures } from '#extensions/registry.ts'
 import { withExplanations } from '#judge/journal/results.ts'
 import { type DrillRecord, splitByDataSet } from '#judge/measure/record.ts'
-import { diffJournalResults } from '#report/stored/differences.ts'
+import { diffJournalResults, diffMainResults } from '#report/stored/differences.ts'
 import {
+  DrillTooOld,
   findDrill,
-  operationsOf,
+  isIntact,
   readJournal,
-  readObservations,
+  readLineFiles,
+  readStoredJournal,
   requireRegularFiles,
 } from '#report/stored/past-drill.ts'
 import { findSeedMismatches } from './seed-mismatches.ts'
@@ -27,6 +31,8 @@ import { findSeedMismatches } from './seed-mismatches.ts'
 export interface RecomputedDrill {
   readonly folder: string
   readonly journal: Journal
+  /** Whether an earlier release wrote journal.json. Only its main results are then compared. */
+  readonly isMigrated: boolean
   readonly integrity: IntegrityResult
   /** One message for each value that differs from journal.json, preceded by a note if the firedrill version differs. */
   readonly different: readonly string[]
@@ -42,14 +48,17 @@ export async function recomputeDrill(drillsFolder: string, drill: string | undef
   const folder = await findDrill(drillsFolder, drill)
   await requireRegularFiles(folder)
   const integrity = await checkManifest(folder)
+  const file = join(folder, 'journal.json')
+  const { content: stored, isMigrated } = upgrade('journal', parseJson(await readFile(file, 'utf8')), file)
+  const migrated = isMigrated ? await readJournal(folder) : undefined
   const { journal, seedMismatches } = await (existsSync(join(folder, 'cases')) ? measureCases : measureRecord)(folder)
   // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
-  const mismatches = diffJournalResults(await readFile(join(folder, 'journal.json'), 'utf8'), journalText(journal))
+  const mismatches = migrated ? diffMainResults(migrated, journal) : diffJournalResults(stored, journalText(journal))
   const different =
     mismatches.length === 0
       ? []
       : [...otherVersion(journal.environment?.firedrill, await firedrillVersion()), ...mismatches]
-  return { folder, journal, integrity, different, seedMismatches }
+  return { folder, journal, isMigrated, integrity, different, seedMismatches }
 }
 
 type Measured = Pick<RecomputedDrill, 'journal' | 'seedMismatches'>
@@ -96,12 +105,16 @@ function otherVersion(recorded: Version | undefined, here: Version): readonly st
 }
 
 export async function readRecord(folder: string): Promise<DrillRecord> {
-  const lines = { ...(await readObservations(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
   const recordJson = await readFile(join(folder, 'record.json'), 'utf8')
   const finalReadsJson = await readFile(join(folder, 'final-reads.json'), 'utf8')
+  let record: DrillRecord
+  // The record's version also applies to the lines, so it is read first.
   try {
-    return parseRecord(recordJson, finalReadsJson, lines)
+    record = parseRecord(recordJson, finalReadsJson, noLines)
   } catch (cause) {
+    if (cause instanceof NewerRelease) throw new NewerRelease(`${folder}: ${cause.message}`)
+    if ((await isIntact(folder)) && (await readStoredJournal(folder)).isMigrated) throw new DrillTooOld(folder)
     throw new EnvironmentError(`${folder}: ${messageOf(cause)}. Restore the file or choose another drill`, { cause })
   }
+  return { ...record, ...(await readLineFiles(folder)) }
 }

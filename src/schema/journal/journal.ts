@@ -6,6 +6,7 @@ import { calibration } from '../runbook/calibration.ts'
 import { objectiveSource } from '../runbook/objective-source.ts'
 import { crashEvidence } from '../faults/crash.ts'
 import { failoverEvidence, providerChoice } from '../faults/database-failover.ts'
+import { currentVersion } from '../migrations/index.ts'
 import { entryName, operatorCommands } from '../names.ts'
 import { restartEvidence } from '../faults/restart.ts'
 import { type Area, areaName, regionName, siteName } from '../topology/sites.ts'
@@ -409,7 +410,7 @@ const clientResults = z.object({
 const anyTopology: z.ZodType<Topology> = storedTopology
 
 const dataSetJournal = z.object({
-  schemaVersion: z.literal(1),
+  schemaVersion: z.literal(currentVersion('journal')),
   verdict: z.enum(verdicts),
   exitCode: z.number(),
   runbook: z.string(),

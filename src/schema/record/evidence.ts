@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { clientFacts } from '../journal/client-library.ts'
 import { effectEvidence } from '../load/effect.ts'
 import { pathEvidence } from '../load/read-paths.ts'
-import { responseSamples } from '../load/responses.ts'
+import { responseChange, responseSamples } from '../load/responses.ts'
 import { nanoseconds } from '../nanoseconds.ts'
 import { appStateEvidence } from './app-state.ts'
 import { connectionCount } from './connections.ts'
@@ -47,6 +47,12 @@ export const appRestart = z.object({
 })
 export type AppRestart = z.infer<typeof appRestart>
 
+const evidenceGap = z.object({
+  /** With a `partial` gap, the recorded evidence can still fail the rule, but cannot pass it. */
+  extent: z.enum(['partial', 'total']),
+  subject: z.string(),
+})
+
 /** A key is absent if the drill did not make that observation. */
 export const evidence = z.object({
   /** The number of processes whose clock agreed with the WAN's, and the names of the others. */
@@ -88,6 +94,8 @@ export const evidence = z.object({
   subscribers: z.array(subscriberList).readonly().optional(),
   /** The requests whose accepted responses had another text after the fault. Absent if none were sampled. */
   responseChanges: z.array(responseSamples).readonly().optional(),
+  /** In a migrated record without samples, the changes that the load clients found. */
+  responseFindings: z.array(responseChange).readonly().optional(),
   /**
    * Absent if nothing in this drill takes over from the original containers or stores, so no state can be left behind.
    */
@@ -100,6 +108,8 @@ export const evidence = z.object({
   /** When the oldest of the last complete copies of files before a failover began, in ms from the origin. */
   copiedMs: z.number().optional(),
   clients: z.array(clientFacts).readonly().optional(),
+  /** In a migrated record, the evidence that its release did not collect, by the ID of the rule that needs it. */
+  gaps: z.record(z.string(), evidenceGap).optional(),
   /** The readings of a plug-in's observers, under names that it chooses. */
   custom: z.record(z.string(), z.unknown()).optional(),
   world: worldDifferences.optional(),

@@ -3,8 +3,10 @@ import { hash } from 'node:crypto'
 import { redactRunbook, runbookRedactor } from '#evidence/redaction.ts'
 import { formatExactPercent } from '#report/format/format-metrics.ts'
 import { describeUnapplied } from '#report/content/objective-sources.ts'
+import { earlierMethods } from '#schema/migrations/procedures.ts'
 import { allLeaves } from '#schema/runbook/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
+import { casesOf, selectCases, willRun } from '#plan/runbook/cases.ts'
 import { countTargetChoices } from '#plan/runbook/role-targets.ts'
 import { loadTopology } from '#plan/topology/topology-file.ts'
 import { type LoadedRunbook, loadRunbooks, type ValidateOptions } from '#plan/runbook/validate.ts'
@@ -222,6 +224,36 @@ export async function planExperiment(definition: Definition, options: PlanOption
   }
 }
 
+/** The hashes under which this release and earlier ones have stored a runbook's procedure. */
+function proceduresOf(runbook: Runbook): readonly string[] {
+  const stated = withoutSecrets(runbook)
+  const methods = [stated.method, ...earlierMethods.map((rewrite) => rewrite(stated) as Runbook['method'])]
+  return methods.map((method) => procedureOf({ ...stated, method }))
+}
+
+/**
+ * Returns the trial whose metrics are comparable with those of a stored series, or undefined if there is none. If a
+ * runbook has gained cases since, that is the trial of the one case that has the steps of the series.
+ */
+function comparableTrial(trial: Trial, stored: Series): Trial | undefined {
+  const { runbook, name } = trial.loaded
+  const hasStoredSteps = (candidate: Runbook): boolean => proceduresOf(candidate).includes(stored.procedure ?? '')
+  const cases = casesOf(runbook).filter(willRun)
+  const storedCases = stored.runs.find((run) => run.cases !== undefined)?.cases
+  if (storedCases !== undefined) {
+    // The metrics are those of the worst case, so they depend on the selection.
+    const ran = storedCases.filter(({ status }) => status !== 'not-selected' && status !== 'skipped')
+    const hasSameCases = ran.map((outcome) => outcome.name).join() === cases.map((own) => own.name).join()
+    return hasSameCases && hasStoredSteps(runbook) ? trial : undefined
+  }
+  if (hasStoredSteps(runbook)) return trial
+  const same = cases.find((own) => hasStoredSteps(own.runbook))
+  if (same === undefined) return undefined
+  const notes = [...trial.series.notes, `Only the case ${same.name} ran, because the baseline has only its steps`]
+  const loaded = { ...trial.loaded, runbook: selectCases(runbook, { case: [same.name] }, name) }
+  return { ...trial, loaded, series: { ...trial.series, notes } }
+}
+
 /**
  * Makes the plan a regression gate. The baseline is the last series of `stored`, or else the first variant.
  * @throws UserError unless there are two series of the same procedure
@@ -237,16 +269,18 @@ export function withGate(plan: Plan, gate: Gate, stored?: Result): Plan {
     planned: Math.max(1, series.runs.length),
     runs: series.runs.map((run) => ({ ...run, drill: undefined, durationMs: 0 })),
   }))
-  const series = [...earlier, ...result.series]
-  if (series.length !== 2 || result.tables.length > 1)
+  if (earlier.length + result.series.length !== 2 || result.tables.length > 1)
     throw new UserError(
       'a gate compares two variants on one runbook; use either --baseline with one variant, or --vary with two values',
     )
-  if (series[0]!.procedure !== series[1]!.procedure)
+  const [baseline] = earlier
+  const trials = plan.trials.flatMap((trial) => (baseline ? (comparableTrial(trial, baseline) ?? []) : trial))
+  if (trials.length === 0 || trials.some(({ series }) => series.procedure !== trials[0]!.series.procedure))
     throw new UserError(
-      'the baseline has another runbook: its steps, load or steady-state hypothesis differ, so the results are not comparable. Use the same ones on both sides',
+      'the baseline has another runbook: its steps, cases, load or steady-state hypothesis differ, so the results are not comparable. Use the same ones on both sides',
     )
   // The gate is part of the ID, so that `--resume` cannot change the metric or the margin after results are known.
   const id = digest([plan.id, gate, stored?.startedAt])
-  return { ...plan, id, result: { ...result, gate, series, tables: [{ ...table, variants: undefined }] } }
+  const series = [...earlier, ...trials.map((trial) => trial.series)]
+  return { ...plan, id, trials, result: { ...result, gate, series, tables: [{ ...table, variants: undefined }] } }
 }

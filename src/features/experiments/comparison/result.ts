@@ -11,11 +11,13 @@ import { steeringCaveats } from '#report/content/steering.ts'
 import { symptom } from '#schema/journal/client-library.ts'
 import { type CaseResult, type Journal, verdicts } from '#schema/journal/journal.ts'
 import { appSpeed, describeLoweredRate } from '#schema/runbook/calibration.ts'
+import { withVersion } from '#schema/migrations/index.ts'
 import { entryName } from '#schema/names.ts'
 import { impacts } from '#schema/journal/rules.ts'
 import { firstIssue, UserError } from '#util/errors.ts'
 import { makeFolder } from '#util/files.ts'
 import { parseJson } from '#util/parse-json.ts'
+import { upgrade } from '#util/stored-file.ts'
 import { formatBytes } from '#schema/values.ts'
 import { metricName, scatter, table } from './definition.ts'
 import { measurement, notApplicable, type WritePath } from './measurement.ts'
@@ -137,7 +139,8 @@ export function isStoredResult(path: string): boolean {
 export async function readResult(path: string): Promise<Result> {
   const file = path.endsWith('.json') ? path : join(path, fileName)
   const isFile = statSync(file, { throwIfNoEntry: false })?.isFile() === true
-  const { data, error } = result.safeParse(isFile ? parseJson(await readFile(file, 'utf8')) : null)
+  const json = isFile ? parseJson(await readFile(file, 'utf8')) : null
+  const { data, error } = result.safeParse(upgrade('experiment', json, file).content)
   if (data) return data
   throw new UserError(
     `${file} is not the result of an experiment (${isFile ? firstIssue(error) : 'no such file'}); give the folder that the experiment printed`,
@@ -148,7 +151,7 @@ export async function readResult(path: string): Promise<Result> {
 export async function writeResult(folder: string, stored: Result): Promise<void> {
   makeFolder(folder)
   const file = join(folder, fileName)
-  await writeFile(`${file}.new`, `${JSON.stringify(stored)}\n`, { flush: true })
+  await writeFile(`${file}.new`, `${JSON.stringify(withVersion('experiment', stored))}\n`, { flush: true })
   await rename(`${file}.new`, file)
 }
 

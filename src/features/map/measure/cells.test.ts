@@ -230,8 +230,11 @@ void test('a map says whose third parties it could not see', () => {
 
 void test('a recomputed map must have the same cells', () => {
   const text = JSON.stringify(mapOf(modelledCase(hang)))
-  assert.deepEqual(diffJournalResults(text.replaceAll('had no response', 'hung'), text), [])
-  assert.match(diffJournalResults(text.replaceAll('"hangs"', '"ok"'), text).join(), /map\.rows\[app-cache-silent\]/)
+  assert.deepEqual(diffJournalResults(JSON.parse(text.replaceAll('had no response', 'hung')), text), [])
+  assert.match(
+    diffJournalResults(JSON.parse(text.replaceAll('"hangs"', '"ok"')), text).join(),
+    /map\.rows\[app-cache-silent\]/,
+  )
 })
 
 void test('saving is stable, and only a complete map removes entries', async () => {

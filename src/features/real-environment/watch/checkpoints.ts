@@ -5,9 +5,9 @@ import { computeJournal } from '#judge/journal/journal.ts'
 import { type DrillRecord, emptyFinalReads } from '#judge/measure/record.ts'
 import { diagnoseWithProducts } from '#explain/products/products.ts'
 import { describeEnvironment } from '#evidence/environment.ts'
-import { parseRecord, recordText } from '#evidence/record-files.ts'
+import { noLines, parseRecord, recordText } from '#evidence/record-files.ts'
 import { dataSetsOf, judgeExtensionsOf } from '#extensions/registry.ts'
-import { operationsOf, readObservations, requireRegularFiles } from '#report/stored/past-drill.ts'
+import { readLineFiles, requireRegularFiles } from '#report/stored/past-drill.ts'
 import { saveResults } from '#report/write-report.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { repeat, type Repetition } from '#util/repeat.ts'
@@ -23,7 +23,6 @@ import { isWatch } from './plan.ts'
 
 const checkpointMs = 1000
 const maxLineBytes = 2 ** 20
-const noLines = { operations: [], events: [], samples: [], logs: [] }
 
 /** Writes the checkpoints of a drill with one data set and one client area. */
 export class Checkpoints implements Observation {
@@ -64,7 +63,7 @@ export class Checkpoints implements Observation {
     const { collector, folder } = this.#run
     await folder.flush()
     await this.#save(outcome, collector.loads[0].result)
-    collector.restore(await readLines(folder.path))
+    collector.restore(await readLineFiles(folder.path))
   }
 
   async #save({ evidence, interruptions }: LoadOutcome, load: DrillRecord['load']): Promise<void> {
@@ -85,10 +84,6 @@ export class Checkpoints implements Observation {
     await writeFile(`${file}.new`, recordText(record), { flush: true })
     await rename(`${file}.new`, file)
   }
-}
-
-async function readLines(folder: string) {
-  return { ...(await readObservations(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
 }
 
 /**
@@ -131,7 +126,7 @@ function withKnownEnd(record: DrillRecord): DrillRecord {
 export async function resumeRecord(world: RunningWorld, folder: string, progress: Progress): Promise<DrillRecord> {
   const checkpoint = await readCheckpoint(folder)
   for (const name of ['ops', 'timeline', 'samples']) await removeTornLine(join(folder, `${name}.ndjson`))
-  const record = withKnownEnd({ ...checkpoint, ...(await readLines(folder)) })
+  const record = withKnownEnd({ ...checkpoint, ...(await readLineFiles(folder)) })
   if (record.stack.isAvailabilityOnly) return record
   const { finalReads, readFailures } = await readKeysBack(world, dataSetsOf(world.topology)[0], {
     ...record,

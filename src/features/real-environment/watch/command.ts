@@ -14,6 +14,7 @@ import { resultOf } from '#schema/journal/rules.ts'
 import { type Runbook, runbook as runbookSchema } from '#schema/runbook/runbook.ts'
 import { maxDrillMs } from '#schema/values.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { NewerRelease } from '#util/stored-file.ts'
 import { defineExternal, type ExternalDefinition } from '../stack/definition.ts'
 import { watchPlan } from './plan.ts'
 import { type ProcessLock, tryLock } from '#world/host/process-lock.ts'
@@ -221,6 +222,7 @@ async function readWatch(folder: string): Promise<DrillRecord> {
   try {
     return await readCheckpoint(folder)
   } catch (error) {
+    if (error instanceof NewerRelease) throw error
     throw new EnvironmentError(
       `${folder} has no record of a watch (${messageOf(error)}); use the folder that the watch printed`,
       { cause: error },

@@ -143,7 +143,7 @@ export function restoreSteps({ runbook, steps }: DrillRecord): readonly Executed
  * ends the fault's incident instead of starting a new one.
  */
 function isResponse(record: DrillRecord, step: ExecutedStep): boolean {
-  if (step.action !== 'failover' || record.runbook.failover === undefined) return false
+  if (step.action !== 'failover' || !record.runbook.topology.hasManualFailover) return false
   const atMs = sinceMs(record.originNs, step.fromNs)
   return faultSpans(record, true).some((span) => !span.fault.background && isWithin(atMs, span))
 }

@@ -95,4 +95,4 @@ export function findResponseChanges(
 }
 
 export const responseChangesOf = ({ evidence, runbook }: DrillRecord): readonly ResponseChange[] =>
-  findResponseChanges(evidence.responseChanges, runbook.topology)
+  evidence.responseFindings ?? findResponseChanges(evidence.responseChanges, runbook.topology)
