@@ -1,0 +1,50 @@
+// The comparison of two manifests. The record has counts and a few names, but no row, file or digest.
+import { z } from 'zod'
+
+/** The rows of one table, or the keys of one numbered database of Redis. */
+const comparedTable = z.object({
+  /** The name by which `accept.tables` lists it. */
+  name: z.string(),
+  unit: z.enum(['row', 'key']),
+  /** The number of rows in each manifest; null if it lacks the table. */
+  before: z.int().nullable(),
+  after: z.int().nullable(),
+  /** The rows that only the first manifest has, and those that only the second has. A changed row counts in both. */
+  gone: z.int(),
+  added: z.int(),
+})
+export type ComparedTable = z.infer<typeof comparedTable>
+
+const changedDefinition = z.object({
+  /** Completes "the …", as in `procedure delete_note` or `grants on orders`. */
+  label: z.string(),
+  /** The name by which `accept.tables` lists it: that of its table if it belongs to one, and otherwise its own. */
+  name: z.string(),
+  /** A sequence is `behind` if it would now repeat an ID of its table. */
+  change: z.enum(['missing', 'changed', 'added', 'behind']),
+})
+export type ChangedDefinition = z.infer<typeof changedDefinition>
+
+export const comparedStore = z.object({
+  /** Every table of either manifest. */
+  tables: z.array(comparedTable).readonly(),
+  /** The number of definitions in the first manifest. */
+  definitionCount: z.int(),
+  /** Those that differ, apart from the definitions of a table that one manifest lacks. */
+  definitions: z.array(changedDefinition).readonly(),
+  /** Set if the server ran a scheduled job of its own between the start of one manifest and the end of the other. */
+  hasRunOwnJobs: z.boolean().optional(),
+})
+export type ComparedStore = z.infer<typeof comparedStore>
+
+export const comparedFolder = z.object({
+  path: z.string(),
+  /** The number of files in the first manifest. */
+  total: z.int(),
+  missing: z.int(),
+  different: z.int(),
+  added: z.int(),
+  /** One path for each kind of difference. They are redacted, but untrusted. */
+  examples: z.object({ missing: z.string(), different: z.string(), added: z.string() }).partial(),
+})
+export type ComparedFolder = z.infer<typeof comparedFolder>
