@@ -156,8 +156,6 @@ export interface UrlDriver {
    * possibly to another server. @throws if the server cannot show what changes
    */
   readonly trackRows?: (select: Select) => Promise<FindRows>
-  /** Lists the tables, so that a drill can check that a restore brings back their earlier rows. */
-  readonly listTables?: (select: Select) => Promise<readonly ListedTable[]>
   /** Lists the server's other databases, if `findRows` cannot see them. An app may create its own. */
   readonly otherDatabasesQuery?: string
   /** Builds a driver with additional operations on top of the standard driver that `open` returns. */
@@ -175,26 +173,6 @@ export interface RowSearch {
 }
 
 export type FindRows = (search: RowSearch) => Promise<readonly FoundRows[]>
-
-export interface ListedTable {
-  readonly table: string
-  /** The rows that were changed since the table was created, or the server started. Undefined if that is unknown. */
-  readonly changes: Readonly<{ inserted?: number; updated: number; deleted: number }> | undefined
-  /**
-   * Returns a query for the first rows, or for those with the given IDs. Each result is a row's ID (16 hex digits), and
-   * a digest of each of its values, all separated by spaces.
-   */
-  readonly digestQuery: (rows: number | readonly string[]) => string
-  /** Like `digestQuery`, for the rows with the highest keys. Needed only if `changes` can be unknown. */
-  readonly newestQuery?: (rows: number) => string
-  /** The time at which the table was created. Needed only with `newestQuery`. */
-  readonly createdAt?: string | undefined
-  /**
-   * Names the objects that work for the table, such as `index users_pkey`. A sequence works only if its next value is
-   * above those in its column.
-   */
-  readonly listObjects?: () => Promise<readonly string[]>
-}
 
 export const columnSeparator = '\x1F'
 

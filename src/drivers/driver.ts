@@ -4,7 +4,7 @@ import type { Deliveries } from '#schema/journal/delivery.ts'
 import type { BrowseReply, BrowseRequest } from '#schema/load/browse.ts'
 import type { DriverProblem, WrittenKey } from '#schema/load/driver.ts'
 import type { EffectFacts } from '#schema/load/effect.ts'
-import type { SamplesRequest, TableRows, TableSample, TablesRequest } from '#schema/load/key-tables.ts'
+import type { TableRows, TablesRequest } from '#schema/load/key-tables.ts'
 import type { Inspection, Leftovers, NewConnection, TeardownRequest } from '#schema/load/test-data.ts'
 import type { ItemVersion, ReadPath } from '#schema/load/read-paths.ts'
 import type { KeyTable, TrialProblem } from '#schema/load/trial.ts'
@@ -146,10 +146,6 @@ interface TableReader {
   read(request: TablesRequest): Promise<readonly TableRows[]>
   /** Returns the tables that have all of these keys. */
   locate(writes: readonly WrittenKey[]): Promise<readonly Omit<KeyTable, 'isLate'>[]>
-  /** Returns the first rows of each table, or the newest rows of some. */
-  sample(request: SamplesRequest): Promise<readonly TableSample[]>
-  /** Returns the samples whose rows a restore has not brought back. See `tableSamples`. */
-  findLost(samples: readonly TableSample[]): Promise<readonly TableSample[]>
 }
 
 /** Reads the effects of writes. The functions reject if the source cannot be read. */

@@ -54,11 +54,6 @@ export interface Observation {
   readBeforeMethod?(record: DrillRecord): Promise<Evidence>
   /** Like `read`, before a step of the method that may disturb the system. The step waits for it. */
   readBeforeStep?(record: DrillRecord, step: SingleStep): Promise<Evidence>
-  /**
-   * Called before each step of the runbook or its recovery plan. The step waits for the result, which is disposed
-   * when the step has ended. It must not reject.
-   */
-  watchStep?(step: SingleStep): Promise<Disposable | undefined>
   /** Like `read`, once the load has ended. Permanent faults are still active, and no service has been repaired. */
   readAfterLoad?(record: DrillRecord): Promise<Evidence>
   /**

@@ -6,7 +6,6 @@ import { loadMember } from '#containers/client/create-driver.ts'
 import type { ConfiguredDriver } from '#drivers/driver.ts'
 import { KeyTables } from '#containers/client/table-search.ts'
 import { Verifier } from '#containers/client/verify.ts'
-import { rowsPerSample } from '#schema/load/key-tables.ts'
 import { startSecuredServer } from '#test/rigs/secured-server.ts'
 import { formatKey, newKeyPrefix } from '#util/keys.ts'
 
@@ -117,80 +116,6 @@ test('the search for keys in Postgres', async (context) => {
     await shell(`${switchToCopy}; pg_ctl -D data promote`)
     await insert(3)
     await expect('notes 1', 'notes 3')
-  })
-
-  await context.test('finds the tables that a restore lacks, in any database, but none that was updated', async () => {
-    const names = ['kept', 'updated', 'partial', 'missing', 'deleted']
-    const create = (name: string) =>
-      `CREATE TABLE ${name} AS SELECT generate_series(1, 30) id, timestamptz '2020-01-01'`
-    await sql('DROP SCHEMA public CASCADE; CREATE SCHEMA public', ...names.map(create), 'CREATE DATABASE billing')
-    await shell(`psql -d billing -c "${create('invoices')}"`)
-    const tables = new KeyTables({ urls: { db: urlOf('postgres') }, ignored: [] }, loadMember)
-    const samples = await tables.sample()
-    assert.deepEqual(await tables.findLost(samples), [])
-
-    await shell(`pg_dump --exclude-table=missing --exclude-table-data=partial >dump
-      psql -c 'DROP TABLE ${names.join()}' -c 'DROP DATABASE billing WITH (FORCE)' -f dump`)
-    await sql(
-      'INSERT INTO partial SELECT * FROM kept WHERE id <> 27',
-      'UPDATE updated SET id = -id; DELETE FROM deleted WHERE id < 3; SELECT pg_stat_force_next_flush()',
-      `ALTER ROLE postgres SET TimeZone = 'UTC+5'`,
-    )
-    const lost = await tables.findLost(samples)
-    assert.deepEqual(Object.fromEntries(lost.map(({ name, mayHaveChanged = false }) => [name, mayHaveChanged])), {
-      'billing.invoices': false,
-      missing: false,
-      partial: false,
-      deleted: true,
-    })
-
-    const suspected = samples.map((sample) => ({ ...sample, suspects: Object.keys(sample.rows).slice(0, 1) }))
-    const changed = await tables.findLost(suspected.filter(({ name }) => ['kept', 'updated'].includes(name)))
-    assert.deepEqual(
-      changed.map(({ name, mayHaveChanged }) => [name, mayHaveChanged]),
-      [['updated', true]],
-    )
-  })
-
-  await context.test('follows a row by its key, without the values that the app changes', async () => {
-    await sql(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;
-      CREATE TABLE users (id int PRIMARY KEY, password text, logins int);
-      INSERT INTO users SELECT n, 'secret', 0 FROM generate_series(1, ${rowsPerSample + 100}) n`)
-    const tables = new KeyTables({ urls: { db: urlOf('postgres') }, ignored: [] }, loadMember)
-    const [sample] = await tables.sample()
-    assert.equal(sample!.isPartial, true)
-    const [id, row] = Object.entries(sample!.rows)[0]!
-    const samples = [{ ...sample!, rows: { [id]: row.replace(/\S+$/, '*') }, suspects: [id] }]
-    // The update moves the row behind those that a sample has.
-    await sql('UPDATE users SET logins = 1 WHERE id = 1')
-    assert.deepEqual(await tables.findLost(samples), [])
-    await sql(`UPDATE users SET password = '' WHERE id = 1`)
-    assert.deepEqual(await tables.findLost(samples), [{ ...samples[0], mayHaveChanged: true }])
-  })
-
-  await context.test('finds a sequence behind its rows, and a missing index, constraint or trigger', async () => {
-    const withRows = (name: string, id: string) =>
-      `CREATE TABLE ${name} (id ${id}, n int); INSERT INTO ${name} (n) SELECT generate_series(1, 9)`
-    await sql(`DROP SCHEMA public CASCADE; CREATE SCHEMA public; CREATE SEQUENCE shared;
-      ${['rewound', 'resynced', 'seeded'].map((name) => withRows(name, 'serial')).join(';')};
-      ${withRows('identities', 'int GENERATED ALWAYS AS IDENTITY')}; ${withRows('unowned', `int DEFAULT nextval('shared')`)};
-      INSERT INTO seeded VALUES (1000);
-      CREATE TABLE indexed (id int UNIQUE); CREATE TABLE checked (id int CONSTRAINT positive CHECK (id > 0));
-      CREATE TABLE audited (id int);
-      CREATE TRIGGER audit BEFORE UPDATE ON audited FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()`)
-    const tables = new KeyTables({ urls: { db: urlOf('postgres') }, ignored: [] }, loadMember)
-    const samples = await tables.sample()
-    await sql(`SELECT setval('rewound_id_seq', 9, false), setval('resynced_id_seq', 10, false), setval('shared', 8);
-      ALTER TABLE identities ALTER id RESTART; ALTER TABLE indexed DROP CONSTRAINT indexed_id_key;
-      ALTER TABLE checked DROP CONSTRAINT positive; ALTER TABLE audited DISABLE TRIGGER audit`)
-    assert.deepEqual((await tables.findLost(samples)).map(({ brokenObject }) => brokenObject!).toSorted(), [
-      'constraint positive',
-      'index indexed_id_key',
-      'sequence identities_id_seq',
-      'sequence rewound_id_seq',
-      'sequence shared',
-      'trigger audit',
-    ])
   })
 
   await context.test('can begin on a standby', async () => {

@@ -9,8 +9,6 @@ import type { DatabaseConnection } from '#drivers/database.ts'
 import { loadMember, loadUrl } from '#containers/client/create-driver.ts'
 import { KeyTables } from '#containers/client/table-search.ts'
 import { openSession } from '#containers/client/failover-routes.ts'
-import { NewestRows } from '#compose/state/newest-rows.ts'
-import { rowsPerSample } from '#schema/load/key-tables.ts'
 import { connectMysql } from '#databases/mysql/driver.ts'
 import { explainTlsError } from '#drivers/tls.ts'
 
@@ -128,55 +126,6 @@ test('a missing grant is named before anything is created', async () => {
     await assertRefused(server.url(`no_${missing}`), new RegExp(`grant the account .*${missing}`))
     assert.deepEqual(await sql('SHOW TABLES'), [])
   }
-})
-
-test('a table that a restore omits or leaves empty is lost, and one with only new rows may be', async () => {
-  const names = ['kept', 'emptied', 'omitted', 'refilled']
-  for (const name of names) await sql(`CREATE TABLE ${name} (id int); INSERT INTO ${name} VALUES (1), (2)`)
-  const tables = new KeyTables({ urls: { db: server.url() }, ignored: [] }, loadMember)
-  const samples = await tables.sample()
-  await sql(`DELETE FROM kept WHERE id = 1; DROP TABLE emptied, omitted, refilled;
-    CREATE TABLE emptied (id int); CREATE TABLE refilled (id int); INSERT INTO refilled VALUES (3)`)
-  const lost = await tables.findLost(samples)
-  await sql('DROP TABLE kept, emptied, refilled')
-  assert.deepEqual(Object.fromEntries(lost.map(({ name, mayHaveChanged = false }) => [name, mayHaveChanged])), {
-    emptied: false,
-    omitted: false,
-    refilled: true,
-  })
-})
-
-test('a table counts as written as soon as it is, although MySQL caches that', async (context) => {
-  await sql('CREATE TABLE notes (id int)')
-  context.after(() => sql('DROP TABLE notes'))
-  const tables = new KeyTables({ urls: { db: server.url() }, ignored: [] }, loadMember)
-  assert.equal((await tables.sample())[0]!.changes, 0)
-  await sql('INSERT INTO notes VALUES (1)')
-  assert.equal((await tables.sample())[0]!.changes, undefined)
-})
-
-test('the changes of a command are counted in the newest rows of a large table, but not its inserts', async (context) => {
-  const last = rowsPerSample + 100
-  const values = Array.from({ length: last }, (_, index) => `(${index + 1}, 'new')`)
-  await sql(`CREATE TABLE jobs (id int PRIMARY KEY, state text); INSERT INTO jobs VALUES ${values.join()}`)
-  context.after(() => sql('DROP TABLE jobs'))
-  const tables = new KeyTables({ urls: { db: server.url() }, ignored: [] }, loadMember)
-  const rows = new NewestRows((newestOf) => tables.sample({ newestOf }))
-  rows.follow(await tables.sample())
-  for (const command of [
-    `INSERT INTO jobs VALUES (${last + 1}, 'new')`,
-    `UPDATE jobs SET state = 'cancelled' WHERE id > ${last - 2}`,
-    `DELETE FROM jobs WHERE id = ${last}`,
-  ]) {
-    await rows.compare({ startsCommand: true })
-    await sql(command)
-  }
-  await rows.compare({ startsCommand: false })
-  assert.deepEqual(
-    rows.changedTables.map(({ changedRows }) => changedRows),
-    [3, 1],
-  )
-  assert.deepEqual(rows.uncomparedTables, [])
 })
 
 // This test is last, because it ends all sessions.

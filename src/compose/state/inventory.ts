@@ -16,7 +16,6 @@ import { defaultPortOf } from '../load/recognize.ts'
 import type { Instance } from '../topology.ts'
 import { compareFolders, type Folder } from './folders.ts'
 import { type Listing, listFiles } from './list-files.ts'
-import type { Region } from '#schema/topology/sites.ts'
 
 interface Mount {
   readonly path: string
@@ -71,14 +70,6 @@ export interface Succession {
   describeStore(item: StateItem, store: Displaced, scene: Scene): Promise<readonly StateItem[]>
   /** Describes the container that should do the work of a service without a successor. */
   findStoppedSuccessor?(holder: Instance, name: string, namesOf: NamesOf): Promise<StateItem['stoppedSuccessor']>
-  /** The region whose load client reaches the stores that serve. By default, any does. */
-  findStoreClient?(): Promise<Region>
-  /** The region whose load client reaches the stores that a failover is promoting. */
-  readonly failoverClient?: Region
-  /** Set if a failover runs the user's own commands, which may change or delete rows. */
-  readonly mayLoseRows?: boolean
-  /** Whether the stores are the only services of the user that run where a failover is promoting them. */
-  isAppStopped?(): Promise<boolean>
   readonly copies?: FileCopies
 }
 

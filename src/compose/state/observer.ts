@@ -16,7 +16,6 @@ import type { ComposeWorld } from '../health.ts'
 import { type ComposeTopology, hasHttpWorkload } from '../topology.ts'
 import { browserOf, nameOf, type Site } from './browser.ts'
 import { type Budget, type CollectedPage, collectPages, sendFirstRequest } from './collect.ts'
-import { EarlierRows } from './earlier-rows.ts'
 import { namesIn } from './folders.ts'
 import {
   automaticSuccession,
@@ -74,8 +73,6 @@ class StateObservation implements Observation {
   readonly #areas: readonly Area[]
   readonly #comparisons: StateComparison[] = []
   readonly #steps = new Map<string, DrillRecord['steps'][number]>()
-  /** Set if the drill runs a user's commands on the data, and the workload has tables. */
-  readonly #earlierRows: EarlierRows | undefined
   #pages: readonly CollectedPage[] = []
   #droppedPages: readonly DroppedPage[] = []
   #triedPaths: readonly string[] = []
@@ -97,9 +94,6 @@ class StateObservation implements Observation {
     this.#redact = (text) => redactMarked(scope.redact(text), new Set())
     const isLocal = (area: Area): number => Number(isRegion(world.topology, area))
     this.#areas = scope.runbook.load.from.toSorted((left, right) => isLocal(left) - isLocal(right))
-    const losesDisk = methodLeaves(scope.runbook).some(({ step }) => step.fault?.kind === 'disk-loss')
-    const mayLoseRows = losesDisk || succession.mayLoseRows
-    this.#earlierRows = mayLoseRows && world.topology.hasTables ? new EarlierRows(world, succession) : undefined
   }
 
   /** Collects the pages. They are older than the drill's marker keys, so no RPO allows their loss. */
@@ -107,7 +101,6 @@ class StateObservation implements Observation {
     // This happens before the load starts, because it could otherwise overload the app and distort the baseline.
     await this.#attempt(async () => {
       this.#isCutShort = (await this.#addPages(this.#areas[0]!, budgets.first)).isCutShort
-      await this.#earlierRows?.sample(this.#areas[0]!)
     })
     this.#collectedMs = Math.round(sinceMs(this.#scope.originNs, await this.#world.wan.clockNs()))
   }
@@ -132,10 +125,6 @@ class StateObservation implements Observation {
       if (isPlannedMove) await this.#addPages(area, budgets.later)
       await this.#prepareMove(record)
     })
-  }
-
-  async watchStep(step: SingleStep): Promise<Disposable | undefined> {
-    return this.#earlierRows?.watch(step)
   }
 
   /** Compares the state before the heal, which may return the traffic to the containers that have it. */
@@ -173,8 +162,6 @@ class StateObservation implements Observation {
         droppedPages: this.#droppedPages,
         collectedMs: this.#collectedMs,
         isCutShort: this.#isCutShort,
-        partialTables: this.#earlierRows?.partialTables,
-        busyTables: this.#earlierRows?.busyTables,
         error: this.#error,
       },
     }
@@ -224,11 +211,7 @@ class StateObservation implements Observation {
     const keepLogin = async (area: Area) =>
       page && this.#siteIn(area).browse(page.address, { login: 'current', keepsLogin: true })
     const areas = reachableAreas(this.#areas, record.faults)
-    const [holders] = await Promise.all([
-      listHolders(this.#world, record, this.#succession),
-      ...areas.map(keepLogin),
-      ...areas.slice(0, 1).map(async (area) => this.#earlierRows?.sample(area)),
-    ])
+    const [holders] = await Promise.all([listHolders(this.#world, record, this.#succession), ...areas.map(keepLogin)])
     this.#holders = holders
     this.#earlierComparisons = this.#comparisons.length
     this.#comparedChanges = countChanges(record)
@@ -241,13 +224,8 @@ class StateObservation implements Observation {
     const isServing = (await sendFirstRequest(site)).isAccepted
     // The names of folders are not redacted, or a word that also occurs in a cookie would vanish from the suggested
     // fix.
-    const parts = await compareHolders(world, record, this.#succession, this.#holders, this.#scope.originWallMs)
+    const items = await compareHolders(world, record, this.#succession, this.#holders, this.#scope.originWallMs)
     const command = record.steps.findLast(({ action }) => action !== null)?.command?.kind
-    const refilled = parts.filter(({ kind, holder, successor, transfer }) => {
-      const hasRunPlan = command === 'failover' && ['replica', 'dump'].includes(transfer?.method ?? '')
-      return kind === 'store' && (successor === holder || hasRunPlan)
-    })
-    const items = [...parts, ...(isServing ? await this.#findLostTables(refilled, area) : [])]
     // If the app was not serving at the previous comparison, this one covers the same move and replaces it.
     if (this.#comparisons.slice(this.#earlierComparisons).at(-1)?.isServing === false) this.#comparisons.pop()
     this.#comparisons.push({
@@ -259,25 +237,6 @@ class StateObservation implements Observation {
       items: items.map(({ missingNames: _names, ...item }) => item),
     })
     if (isServing) this.#comparedChanges = countChanges(record)
-  }
-
-  async #findLostTables(stores: readonly InventoryItem[], area: Area): Promise<readonly InventoryItem[]> {
-    if (this.#earlierRows === undefined || stores.length === 0) return []
-    const lost = await this.#earlierRows.findLost(area, this.#scope.signal)
-    return stores.flatMap(({ service, holder, successor }) =>
-      lost
-        .filter(({ store }) => store === holder)
-        .map(({ name: path, mayHaveChanged, changedRows, brokenObject }): InventoryItem => ({
-          kind: 'table',
-          service,
-          holder,
-          successor,
-          path,
-          mayHaveChanged,
-          changedRows,
-          brokenObject,
-        })),
-    )
   }
 
   #describe(

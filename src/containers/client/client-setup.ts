@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { listDatabases } from '#databases/registry.ts'
 import { type ClientSettings, finalReadRequest, type WorkloadSettings, workloadSettings } from '#schema/load/driver.ts'
-import { samplesRequest, tableSamples, tablesRequest, trackRequest } from '#schema/load/key-tables.ts'
+import { tablesRequest, trackRequest } from '#schema/load/key-tables.ts'
 import { visitRequest } from '#schema/load/search.ts'
 import { setupRequest } from '#schema/load/setup.ts'
 import { type Area, ports } from '#schema/topology/sites.ts'
@@ -31,9 +31,6 @@ import { addResponseRoutes } from './response-routes.ts'
 import { createRoleMonitor } from './roles.ts'
 import { addTestDataRoutes } from './test-data-routes.ts'
 import { Trial } from './trial.ts'
-
-/** The samples of a table take about 1 MB. */
-const maxSamplesBytes = 256 * 2 ** 20
 
 export interface ClientSetup {
   readonly port: number
@@ -178,14 +175,6 @@ export async function configuredClient(
         await driver.tables?.track(expectShape(trackRequest, body).prefix)
         return {}
       })
-      control.post('/tables/samples', ({ body }, reply) =>
-        driver.tables?.sample(expectShape(samplesRequest, body)).then((samples) => ({ samples }), unavailable(reply)),
-      )
-      control.post('/tables/lost', { bodyLimit: maxSamplesBytes }, ({ body }, reply) =>
-        driver.tables
-          ?.findLost(expectShape(tableSamples, body).samples)
-          .then((samples) => ({ samples }), unavailable(reply)),
-      )
       control.post('/tables', ({ body }, reply) =>
         driver.tables
           ?.read(expectShape(tablesRequest, body))

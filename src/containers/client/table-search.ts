@@ -1,17 +1,11 @@
 // Finds the written keys in all tables of an app's dependencies (docs/reference/drivers.md#tables).
-import { columnSeparator, type FindRows, type FoundRows, type ListedTable, type Select } from '#databases/database.ts'
+import { columnSeparator, type FindRows, type FoundRows, type Select } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
 import { parseDatabaseUrl, withDatabase } from '#databases/url.ts'
 import type { WrittenKey } from '#schema/load/driver.ts'
 import {
   acceptTableHint,
-  findIn,
-  isStable,
-  isUnchanged,
-  rowsPerSample,
-  type SamplesRequest,
   type TableRows,
-  type TableSample,
   type TableSettings,
   type TablesRequest,
   trackWithinMs,
@@ -35,9 +29,6 @@ type LoadServer = (url: string) => Promise<() => DatabaseConnection>
 
 /** Gives one name to the tables that differ only in a key, an ID or a date. */
 const generalize = (table: string, keys: RegExp): string => table.replaceAll(keys, '*').replaceAll(variablePart, '*')
-
-const byId = (texts: readonly string[]): Record<string, string> =>
-  Object.fromEntries(texts.map((text) => [text.slice(0, text.indexOf(' ')), text.slice(text.indexOf(' ') + 1)]))
 
 export class KeyTables {
   readonly #settings: TableSettings
@@ -130,70 +121,6 @@ export class KeyTables {
       const lasting = tables.filter(({ rows, expires }) => !expires && firstKey in rows)
       return Number(tables.some(({ rows }) => key in rows) && lasting.every(({ rows }) => key in rows))
     })
-  }
-
-  async sample({ newestOf }: SamplesRequest = {}): Promise<readonly TableSample[]> {
-    const samples: TableSample[] = []
-    await this.#forEachTable(async (place, { changes, createdAt, digestQuery, newestQuery, listObjects }, select) => {
-      const query = newestOf === undefined ? digestQuery : newestQuery
-      const isWanted = newestOf?.includes(place.name) ?? !this.#settings.ignored.includes(place.name)
-      if (query === undefined || !isWanted) return
-      const texts = await select(query(rowsPerSample), place.name)
-      const sample = { ...place, rows: byId(texts), isPartial: texts.length === rowsPerSample }
-      samples.push({
-        ...sample,
-        changes: changes && changes.updated + changes.deleted,
-        inserted: changes?.inserted,
-        createdAt,
-        objects: await listObjects?.(),
-      })
-    })
-    return samples
-  }
-
-  async findLost(samples: readonly TableSample[]): Promise<readonly TableSample[]> {
-    const lost = new Map(samples.map((sample) => [sample, sample]))
-    await this.#forEachTable(async ({ store, table, name }, { changes, digestQuery, listObjects }, select) => {
-      const sample = findIn(samples, { store, table })
-      if (sample === undefined) return
-      const { rows, suspects = [] } = sample
-      const current = byId(await select(digestQuery(rowsPerSample), name))
-      // Only this search reads the whole table.
-      const moved = Object.keys(rows).filter((id) => !(id in current))
-      if (moved.length > 0) Object.assign(current, byId(await select(digestQuery(moved), name)))
-      const differs = (id: string): boolean => !isUnchanged(rows[id]!, current[id])
-      // A row that the app was changing may have been in any state when it was copied, or may have been deleted.
-      const stable = Object.keys(rows).filter((id) => isStable(rows[id]!))
-      const changed = stable.filter(differs)
-      const mayBeDeleted = changes === undefined || changes.deleted > 0
-      // An update explains one row. If rows may also have been deleted, at least one must be left.
-      const explicable = Math.min(changes?.updated ?? Infinity, stable.length - Number(mayBeDeleted))
-      const isExplained = changed.length === 0 || changed.length <= explicable
-      if (isExplained && !suspects.some(differs)) {
-        const working = (await listObjects?.()) ?? []
-        const brokenObject = sample.objects?.find((object) => !working.includes(object))
-        if (brokenObject === undefined) lost.delete(sample)
-        else lost.set(sample, { ...sample, brokenObject })
-      } else if (isExplained || mayBeDeleted || changed.every((id) => id in current))
-        lost.set(sample, { ...sample, mayHaveChanged: true })
-    })
-    return [...lost.values()]
-  }
-
-  async #forEachTable(
-    visit: (place: Pick<TableSample, 'store' | 'table' | 'name'>, listed: ListedTable, select: Select) => Promise<void>,
-  ): Promise<void> {
-    for (const [store, url] of Object.entries(this.#settings.urls)) {
-      const { listTables } = await driverOf(url)
-      if (listTables === undefined) continue
-      await this.#forEachDatabase(url, async (link, _url, qualifier) => {
-        const select = selectOn(link)
-        for (const listed of await listTables(select)) {
-          const table = qualifier + listed.table
-          await visit({ store, table, name: table.replaceAll(variablePart, '*') }, listed, select)
-        }
-      })
-    }
   }
 
   /** `isWanted` and the result use the tables' general names. */

@@ -1,6 +1,6 @@
 // Searches the tables of a MySQL server for a text.
 import mysql from 'mysql2/promise'
-import { columnSeparator, type FoundRows, type ListedTable, type RowSearch, type Select } from '../database.ts'
+import { columnSeparator, type FoundRows, type RowSearch, type Select } from '../database.ts'
 
 /** A table's name, which is qualified unless it is in the URL's database. */
 const tableName = `CONCAT(IF(table_schema = DATABASE(), '', CONCAT(table_schema, '.')), table_name)`
@@ -20,37 +20,6 @@ async function listColumns(select: Select, condition: string): Promise<ReadonlyM
 function concatenate(columns: readonly string[]): string {
   const list = columns.map((column) => `IFNULL(CAST(${mysql.escapeId(column, true)} AS BINARY), '')`)
   return `CONCAT_WS('${columnSeparator}', ${list.join()})`
-}
-
-/** Since MySQL 9.6, MD5 and SHA1 need a component that is not installed by default. */
-const digestOf = (columns: readonly string[], digits: number): string =>
-  `LEFT(SHA2(${concatenate(columns)}, 256), ${digits})`
-
-/** By default, MySQL 8 caches the times of a table for a day. MariaDB skips the comment. */
-const withoutCache = 'SET autocommit = 1 /*!80003 , information_schema_stats_expiry = 0 */;'
-
-/** The server does not tell an insert from other changes, so the changes of a written table are unknown. */
-export async function listTables(select: Select): Promise<readonly ListedTable[]> {
-  const statuses = await select(`${withoutCache}
-    SELECT CONCAT_WS('/', ${tableName}, update_time IS NULL, create_time) FROM information_schema.tables
-    WHERE ${isAppSchema}`)
-  const keys = await listColumns(select, `column_key = 'PRI'`)
-  return [...(await listColumns(select, 'TRUE'))].map(([table, columns]): ListedTable => {
-    const [, isUnwritten, createdAt] = statuses.find((status) => status.startsWith(`${table}/`))?.split('/') ?? []
-    const key = keys.get(table)
-    const id = digestOf(key ?? columns, 16)
-    const text = `CONCAT_WS(' ', ${[id, ...columns.map((column) => digestOf([column], 8))].join()})`
-    const query = `SELECT ${text} FROM ${mysql.escapeId(table)}`
-    const order = key?.map((column) => `${mysql.escapeId(column, true)} DESC`).join() ?? 'NULL'
-    return {
-      table,
-      createdAt,
-      changes: isUnwritten === '1' ? { updated: 0, deleted: 0 } : undefined,
-      digestQuery: (rows) =>
-        typeof rows === 'number' ? `${query} LIMIT ${rows}` : `${query} WHERE ${id} IN (${mysql.escape([...rows])})`,
-      newestQuery: (rows) => `${query} ORDER BY ${order} LIMIT ${rows}`,
-    }
-  })
 }
 
 export async function findRows({ select, prefixes, isWanted }: RowSearch): Promise<readonly FoundRows[]> {

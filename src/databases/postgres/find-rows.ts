@@ -1,12 +1,5 @@
 // Searches the tables of a Postgres database for a text.
-import {
-  columnSeparator,
-  type FindRows,
-  type FoundRows,
-  type ListedTable,
-  type RowSearch,
-  type Select,
-} from '../database.ts'
+import { columnSeparator, type FindRows, type FoundRows, type RowSearch, type Select } from '../database.ts'
 import { Wal } from './wal.ts'
 
 /** Compiling a search does not pay off, and fails on a server that lacks the JIT library. */
@@ -40,79 +33,6 @@ const filesQuery = `${withoutJit} WITH RECURSIVE member (root, oid) AS (
 
 export const otherDatabasesQuery = `SELECT datname FROM pg_database
   WHERE datname <> current_database() AND datallowconn AND NOT datistemplate AND has_database_privilege(oid, 'CONNECT')`
-
-/** The valid indexes, the other constraints and the enabled triggers of the table `class`. */
-const objectsQuery = `
-  SELECT 'index ' || indexrelid::regclass FROM pg_index WHERE indrelid = class.oid AND indisvalid
-  UNION SELECT 'constraint ' || conname FROM pg_constraint WHERE conrelid = class.oid AND contype IN ('c', 'f')
-  UNION SELECT 'trigger ' || tgname FROM pg_trigger
-    WHERE tgrelid = class.oid AND NOT tgisinternal AND tgenabled IN ('O', 'A')`
-
-/** Each ascending sequence that fills an integer column of the table `class`, as its default or its identity. */
-const sequencesQuery = `
-  SELECT json_build_array(seqrelid::regclass::text, quote_ident(attname))
-  FROM (SELECT refobjid, adnum FROM pg_attrdef JOIN pg_depend ON (classid, objid) = (pg_attrdef.tableoid, oid)
-      WHERE adrelid = class.oid
-    UNION SELECT objid, refobjsubid FROM pg_depend
-      WHERE refclassid = class.tableoid AND refobjid = class.oid AND deptype = 'i') used (seqrelid, attnum)
-    JOIN pg_sequence USING (seqrelid) JOIN pg_attribute USING (attnum)
-  WHERE attrelid = class.oid AND atttypid = ANY ('{int2,int4,int8}'::regtype[])
-    AND seqincrement > 0 AND NOT seqcycle AND has_table_privilege(seqrelid, 'SELECT')`
-
-/** `changes` includes the table's partitions. */
-type TableRow = [
-  name: string,
-  changes: ListedTable['changes'],
-  columns: string[],
-  key: string[],
-  objects: string[],
-  sequences: [name: string, column: string][],
-]
-
-const tablesQuery = `${withoutJit}
-  SELECT json_build_array(class.oid::regclass::text, (
-    SELECT json_build_object('inserted', coalesce(sum(n_tup_ins), 0),
-      'updated', coalesce(sum(n_tup_upd), 0), 'deleted', coalesce(sum(n_tup_del), 0))
-    FROM pg_stat_all_tables
-    WHERE relid = class.oid OR relid IN (SELECT inhrelid FROM pg_inherits WHERE inhparent = class.oid)),
-    ARRAY(SELECT quote_ident(attname) FROM pg_attribute
-      WHERE attrelid = class.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum),
-    ARRAY(SELECT quote_ident(attname) FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey)
-      WHERE indrelid = class.oid AND indisprimary ORDER BY attnum),
-    ARRAY(${objectsQuery}), ARRAY(${sequencesQuery}))::text
-  FROM pg_class class WHERE ${isAppTable}
-    AND has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(class.oid, 'SELECT')`
-
-/** A scan starts at the first page, and a row has the same text on a server with other defaults. */
-const repeatably = `${withoutJit} SET LOCAL synchronize_seqscans = off; SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = ISO;`
-
-const digestOf = (columns: readonly string[], digits: number): string =>
-  `left(md5(ROW(${columns.join()})::text), ${digits})`
-
-export async function listTables(select: Select): Promise<readonly ListedTable[]> {
-  return (await select(tablesQuery)).map((row) => {
-    const [quoted, changes, columns, key, objects, sequences] = JSON.parse(row) as TableRow
-    const id = digestOf(key.length > 0 ? key : columns, 16)
-    // An array has no limit of 100 arguments, as concat_ws has.
-    const text = `array_to_string(ARRAY[${[id, ...columns.map((column) => digestOf([column], 8))].join()}], ' ')`
-    const digestQuery: ListedTable['digestQuery'] = (rows) => {
-      const clause =
-        typeof rows === 'number' ? `LIMIT ${rows}` : `WHERE ${id} IN (SELECT unnest('{${rows.join()}}'::text[]))`
-      return `${repeatably} SELECT ${text} FROM ${quoted} ${clause}`
-    }
-    const table = quoted.replaceAll('"', '')
-    async function listObjects(): Promise<readonly string[]> {
-      const working = [...objects]
-      for (const [sequence, column] of sequences) {
-        const query = `SELECT 'ahead' FROM ${sequence}
-          WHERE last_value + is_called::int > (SELECT coalesce(max(${column}), 0) FROM ${quoted})`
-        if ((await select(query, table)).length > 0) working.push(`sequence ${sequence}`)
-      }
-      return working
-    }
-    return { table, changes, digestQuery, listObjects }
-  })
-}
 
 /** By a table's OID, the pages to read, or `all`. */
 type Scope = ReadonlyMap<string, readonly number[] | 'all'>

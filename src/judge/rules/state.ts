@@ -1,5 +1,4 @@
 // The state of an app that stays behind when other containers, or a restored store, take over.
-import { rowsPerSample } from '#schema/load/key-tables.ts'
 import {
   type AppStateEvidence,
   type ComparedPage,
@@ -156,6 +155,9 @@ export const sessions: Rule & { readonly id: 'sessions' } = {
 }
 
 const itemsOf = (parts: readonly Part[]): readonly StateItem[] => parts.map(({ item }) => item)
+
+/** Release 0.1.0 compared this many rows of each table, and its records name the tables that had more. */
+const rowsPerSample = 5000
 
 function describeUncomparedRows({ partialTables = [], busyTables = [] }: AppStateEvidence): readonly string[] {
   const [partial, busy] = [partialTables, busyTables].map((names) => formatFirstFew(names, maxNamed))

@@ -184,12 +184,6 @@ export class LiveJudge {
     return this.#readOnce('readBeforeStep', (observation, record) => observation.readBeforeStep!(record, step))
   }
 
-  async watchStep(step: SingleStep): Promise<Disposable> {
-    const watches = new DisposableStack()
-    for (const observation of this.#observations) watches.use(await observation.watchStep?.(step))
-    return watches
-  }
-
   readAfterLoad(): Promise<void> {
     return this.#readOnce('readAfterLoad', (observation, record) => observation.readAfterLoad!(record))
   }

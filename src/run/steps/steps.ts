@@ -337,7 +337,6 @@ export class StepRunner {
     const { at, step } = leaf
     const { exec, http, start, 'wait-for': awaited } = step
     if (branch.afterPlan !== undefined) await requireReachableTarget(this.scopeOf(at), step, this.faults)
-    using _watches = await this.judge.watchStep(step)
     const traffic = trafficCommandOf(step)
     if (traffic !== undefined) await this.#moveTraffic(leaf, traffic, branch, note)
     if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)

@@ -9,7 +9,6 @@ import { loadRunbook, type ValidateOptions } from '#plan/runbook/validate.ts'
 import { loadTopology } from '#plan/topology/topology-file.ts'
 import { redactRunbook, runbookRedactor } from '#evidence/redaction.ts'
 import { loadDefinition } from '#compose/load/definition.ts'
-import { hasOwnCommands } from './steps.ts'
 import type { ComposeTopology } from '#compose/topology.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
@@ -193,7 +192,6 @@ for (const { scheme, pattern, topology } of designs)
     const builtIn = await load('region-loss')
     assert.equal((await firedrill('plan')).exitCode, 0)
     assert.deepEqual(await load('region-loss'), builtIn)
-    assert.equal(hasOwnCommands(builtIn.topology as ComposeTopology, builtIn), false)
     assert.doesNotMatch(readFileSync(planFile, 'utf8'), /hunter2/)
   })
 

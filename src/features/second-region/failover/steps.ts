@@ -1,8 +1,7 @@
 // Writes the failover of a generated second region as the steps of a runbook, which a team can take over. Pure.
-import { parse, stringify } from 'yaml'
+import { stringify } from 'yaml'
 import { databaseOf } from '#databases/registry.ts'
 import { passwordVariable } from '#databases/replication.ts'
-import type { Runbook, SingleStep } from '#schema/runbook/runbook.ts'
 import { regionA, regionB, twinOf } from '../topology.ts'
 import { formatList } from '#schema/values.ts'
 import { type ComposeTopology, listStandbyApps } from '#compose/topology.ts'
@@ -93,14 +92,4 @@ export function writeRecoveryPlan(topology: ComposeTopology): string {
     }),
   ]
   return heading + steps.join('\n')
-}
-
-/** Whether the plan has a script, a request or a manual task that firedrill has not written, and that may do anything. */
-export function hasOwnCommands(topology: ComposeTopology, { failover }: Runbook): boolean {
-  if (failover === undefined) return false
-  const generated = (parse(writeRecoveryPlan(topology)) as { failover: readonly SingleStep[] }).failover
-  return failover.some(({ exec, http, manual }) => {
-    if (exec === undefined) return (http ?? manual) !== undefined
-    return !generated.some((step) => step.exec?.command === exec.command && step.exec.in === exec.in)
-  })
 }

@@ -7,8 +7,7 @@ import type { Observation, ObserverScope } from '#extensions/observer.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
 import { ReplicatedStore } from '../operator/replicas.ts'
 import { readPrimaryRegion } from '../operator/state.ts'
-import { hasOwnCommands } from '../failover/steps.ts'
-import { maxDataAgeMs, regionB, type SecondRegion } from '../topology.ts'
+import { maxDataAgeMs, type SecondRegion } from '../topology.ts'
 import { observeTransfer, transferOfFiles, transferOfStore } from './transfers.ts'
 
 /** Returns the store with its transfer, and then each table whose rows the successor lacks. */
@@ -43,7 +42,7 @@ async function describeStore(
   return [{ ...item, transfer }, ...tables]
 }
 
-function successionOf(world: ComposeWorld, secondRegion: SecondRegion, { runbook, signal }: ObserverScope): Succession {
+function successionOf(world: ComposeWorld, secondRegion: SecondRegion, { signal }: ObserverScope): Succession {
   const { firstRegionOnly, copies } = secondRegion
   return {
     async selectServing(running) {
@@ -61,16 +60,6 @@ function successionOf(world: ComposeWorld, secondRegion: SecondRegion, { runbook
       const successor = findSuccessor(holder, candidates, namesOf).successor!
       const state = findContainer(await world.containers(), successor)?.state
       return { name: successor.service, wasStarted: state !== 'created' }
-    },
-    // The name of a store leads each client to the server of its own region.
-    findStoreClient: () => readPrimaryRegion(world),
-    failoverClient: regionB,
-    mayLoseRows: hasOwnCommands(world.topology, runbook),
-    async isAppStopped() {
-      const containers = await world.containers()
-      return world.topology.instances
-        .filter(({ site, product, isGenerated }) => site === regionB && product === undefined && !isGenerated)
-        .every((instance) => findContainer(containers, instance)?.state !== 'running')
     },
     copies: {
       withinMs: maxDataAgeMs(secondRegion),
