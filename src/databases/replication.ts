@@ -128,6 +128,11 @@ export interface Replication {
   readonly options?: ServerOptions
   /** Absent if a replica fetches all data itself. */
   readonly dataFolder?: DataFolder
+  /**
+   * The data folder, and the other paths that belong to the running server: logs of transactions, tablespaces, sockets
+   * and lock files. An entry may be empty or relative. @throws EnvironmentError
+   */
+  listOwnPaths(server: ReplicaServer): Promise<readonly string[]>
   /** Enables the pattern `backup`. */
   readonly dumps?: Dumps
   /** Rejects until the server has started. */
@@ -147,7 +152,7 @@ export interface Replication {
    * have no source.
    */
   readLink?(server: ReplicaServer): Promise<'running' | 'stopped' | 'none'>
-  /** The tables whose rows no replica receives, under the names by which `accept.tables` lists them. */
+  /** The tables in any database whose rows no replica receives, under the names by which `accept.tables` lists them. */
   listUnloggedTables?(server: ReplicaServer): Promise<readonly string[]>
   /** Applies all that the replica has received, and then lets it accept writes, also after a restart. */
   promotion(login: Login): ServerCommand

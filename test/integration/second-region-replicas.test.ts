@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ReplicaServer } from '#databases/replication.ts'
+import { findOwnPaths } from '#compose/state/store-mounts.ts'
 import { countRows, insertRows, promoteWithRelayLog, sql, startMysqlPair } from '../rigs/second-region-mysql.ts'
 import { buildMariadbImage } from '../rigs/mysql-server.ts'
 import { docker } from '../rigs/run-program.ts'
@@ -11,6 +12,7 @@ test('a copy of a busy MariaDB follows it read-only, and applies its whole relay
   await buildMariadbImage()
   await using pair = await startMysqlPair('firedrill-mariadb')
   const { a, b, replication } = pair
+  assert.equal((await findOwnPaths(a))![0], '/var/lib/mysql')
   const asApp = { ...a, url: { ...a.url, user: 'app' } }
   await assert.rejects(replication.prepareSource(asApp), /account app lacks .*BINLOG ADMIN.* mysql:..root:/)
   await assert.rejects(replication.dumps!.checkRights(asApp), /account app lacks a privilege/)
@@ -44,6 +46,9 @@ test('a Redis with an ACL and without persistence keeps its role after a crash, 
     /account app .*REPLICAOF.*NOPERM/,
   )
   assert.equal(await replication.refusesWrites(a), false)
+
+  assert.deepEqual(await findOwnPaths(a), ['/tmp'])
+  await assert.rejects(findOwnPaths({ ...a, url: { ...a.url, user: 'app' } }), /refused CONFIG/)
 
   await call(a, 'RPUSH', 'jobs', 'first')
   await pair.follow(b, a)

@@ -16,15 +16,9 @@ import { defaultPortOf } from '../load/recognize.ts'
 import type { Instance } from '../topology.ts'
 import { compareFolders, type Folder } from './folders.ts'
 import { type Listing, listFiles } from './list-files.ts'
+import { type Mount, splitStoreMounts } from './store-mounts.ts'
 
-interface Mount {
-  readonly path: string
-  readonly place: NonNullable<StateItem['place']>
-  /** The volume's name, or the path on the host. Undefined for an anonymous volume. */
-  readonly source: string | undefined
-}
-
-/** The mounts of a container that serves the app, and its files. The files of a store are not listed. */
+/** The mounts of a container that serves the app, and its files. Neither includes the data of a store. */
 interface Storage {
   readonly mounts: readonly Mount[]
   readonly listing?: Listing | undefined
@@ -71,6 +65,8 @@ export interface Succession {
   /** Describes the container that should do the work of a service without a successor. */
   findStoppedSuccessor?(holder: Instance, name: string, namesOf: NamesOf): Promise<StateItem['stoppedSuccessor']>
   readonly copies?: FileCopies
+  /** The folders that firedrill mounts in a store to transfer its data. */
+  readonly transferFolders?: readonly string[]
 }
 
 /** In a stack that fails over automatically, every running container serves unless a fault has displaced it. */
@@ -171,11 +167,46 @@ async function listMounts(world: ComposeWorld, definition: Definition, instance:
 
 const pathsOf = (mounts: readonly Mount[]): readonly string[] => mounts.map(({ path }) => path)
 
+/** The paths of a service that the topology copies or accepts. */
+function statedPathsOf({ settings }: Definition, { copies }: Succession, name: string): readonly string[] {
+  return [...(copies?.pathsOf(name) ?? []), ...acceptedPathsOf(settings.accept, name)]
+}
+
+/**
+ * Lists the mounts of each instance, without those that hold a store's data. Another service may share such a volume,
+ * as a backup job does. It then keeps only the paths in it that the topology names.
+ */
+async function listOrdinaryMounts(
+  world: ComposeWorld,
+  definition: Definition,
+  succession: Succession,
+  instances: readonly Instance[],
+): Promise<readonly (readonly [Instance, readonly Mount[]])[]> {
+  const { transferFolders = [] } = succession
+  const splitting = instances.map(async (instance) => {
+    const mounts = await listMounts(world, definition, instance)
+    if (!isStore(instance)) return { instance, own: [], others: mounts }
+    const ofUser = mounts.filter(({ path }) => !transferFolders.includes(path))
+    return { instance, ...(await splitStoreMounts(world, definition, instance, ofUser)) }
+  })
+  const splits = await Promise.all(splitting)
+  const dataVolumes = new Set<string | undefined>(
+    splits.flatMap(({ own }) => own.flatMap(({ source }) => source ?? [])),
+  )
+  return splits.map(({ instance, others }) => {
+    const stated = statedPathsOf(definition, succession, succession.namesIn(definition)(instance)[0]!)
+    const statedIn = ({ path: folder, place }: Mount): readonly Mount[] =>
+      stated.filter((path) => isWithinPath(folder, path)).map((path) => ({ path, place, source: undefined }))
+    return [instance, others.flatMap((mount) => (dataVolumes.has(mount.source) ? statedIn(mount) : mount))]
+  })
+}
+
 export async function listHolders(world: ComposeWorld, record: DrillRecord, succession: Succession): Promise<Holders> {
   const definition = await reloadDefinition(world.topology)
-  const entries = (await findServing(world, record, succession)).map(async (instance) => {
-    const mounts = await listMounts(world, definition, instance)
-    const listing = isStore(instance) ? undefined : await listFiles(world, instance, pathsOf(mounts))
+  const serving = await findServing(world, record, succession)
+  const entries = (await listOrdinaryMounts(world, definition, succession, serving)).map(async ([instance, mounts]) => {
+    const hasOnlyData = isStore(instance) && mounts.length === 0
+    const listing = hasOnlyData ? undefined : await listFiles(world, instance, pathsOf(mounts))
     return [instance, { mounts, listing }] as const
   })
   return new Map(await Promise.all(entries))
@@ -246,15 +277,14 @@ function describeStore(scene: Scene, store: Displaced): Promise<readonly StateIt
 }
 
 /**
- * Whether a service reports this mount. Of the services that share a volume, that is a store, or else one for which
- * the topology names a path there, or else the first that can write to it. A plan then names each volume once.
+ * Whether a service reports this mount. Of the services that share a volume, that is one for which the topology names
+ * a path there, or else the first that can write to it. A plan then names each volume once.
  */
 function isOwner({ displaced }: Scene, { name }: Displaced, { source }: Mount): boolean {
   const users = displaced.flatMap((user) =>
     user.mounts.filter((mount) => source !== undefined && mount.source === source).map((mount) => ({ user, mount })),
   )
   const owner =
-    users.find(({ user }) => isStore(user.holder)) ??
     users.find(({ user, mount }) => user.stated.some((path) => isWithinPath(mount.path, path))) ??
     users.find(({ mount }) => mount.place !== 'output') ??
     users[0]
@@ -294,6 +324,15 @@ async function describeFiles(scene: Scene, service: Displaced): Promise<readonly
   })
 }
 
+/** The parts in a store's mounts. Its other files may be its data, which is transferred in its own way. */
+async function describeOtherMounts(scene: Scene, store: Displaced): Promise<readonly InventoryItem[]> {
+  const { mounts, successor } = store
+  if (mounts.length === 0 || successor === undefined) return []
+  const isMounted = (path: string): boolean => mounts.some((mount) => isWithinPath(mount.path, path))
+  const items = await describeFiles(scene, { ...store, stated: store.stated.filter(isMounted) })
+  return items.filter(({ path }) => isMounted(path!))
+}
+
 /** Lists the parts of each service that has been displaced since `before`. */
 export async function compareHolders(
   world: ComposeWorld,
@@ -313,7 +352,7 @@ export async function compareHolders(
   const affected = [...before].filter(([holder]) => !serving.includes(holder) || hasLostDisk(holder))
   const displaced = await Array.fromAsync(affected, async ([holder, storage]): Promise<Displaced> => {
     const { successor, name, hasOtherSettings } = chooseSuccessor(holder, serving, definition, namesOf)
-    const stated = [...(copies?.pathsOf(name) ?? []), ...acceptedPathsOf(definition.settings.accept, name)]
+    const stated = statedPathsOf(definition, succession, name)
     const stoppedSuccessor = successor ? undefined : await succession.findStoppedSuccessor?.(holder, name, namesOf)
     return { ...storage, name, holder, successor, stoppedSuccessor, hasOtherSettings, stated }
   })
@@ -324,7 +363,7 @@ export async function compareHolders(
   const items = displaced.map(async (service): Promise<readonly InventoryItem[]> => {
     const { holder, successor, stoppedSuccessor, hasOtherSettings, mounts } = service
     if (isStore(holder) || (mounts.length === 0 && isKnownServer(definition, service)))
-      return describeStore(scene, service)
+      return [...(await describeStore(scene, service)), ...(await describeOtherMounts(scene, service))]
     // A standby may have stopped because it lacks its files.
     const files = successor || stoppedSuccessor ? await describeFiles(scene, service) : []
     const possibleSuccessors = successor ? undefined : findPossibleSuccessors(holder, serving, scene)

@@ -1,4 +1,5 @@
 // GTID replication between two copies of a user's MariaDB 10.5, MySQL 8.0.23 or later.
+import { posix } from 'node:path'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import {
@@ -147,6 +148,14 @@ export const replication: Replication = {
     find: async (server) => (await query(server, 'SELECT @@datadir AS folder'))['folder']!.replace(/\/$/, ''),
     // The file auto.cnf has MySQL's server UUID, which the replica must not share.
     markAsReplica: 'rm -f auto.cnf',
+  },
+  async listOwnPaths(server) {
+    const statement = `SELECT @@log_bin_basename AS binlog, @@relay_log_basename AS relay, @@socket AS socket,
+      @@datadir AS data, @@innodb_data_home_dir AS tablespace, @@innodb_log_group_home_dir AS redo,
+      @@innodb_undo_directory AS undo_logs, @@pid_file AS pid`
+    const { binlog = '', relay = '', socket = '', ...others } = await query(server, statement)
+    const locks = [`${socket}.lock`, posix.join(posix.dirname(socket), 'mysqlx.sock.lock')]
+    return [...Object.values(others), posix.dirname(binlog), posix.dirname(relay), ...locks]
   },
   dumps: {
     async checkRights(source) {

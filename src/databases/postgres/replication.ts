@@ -14,6 +14,7 @@ import {
   waitForServer,
 } from '../replication.ts'
 import { listUnlogged } from './durability.ts'
+import { otherDatabasesQuery } from './find-rows.ts'
 
 /** Without a slot, the source must keep the WAL that is written while its copy starts. */
 const keptWal = '1GB'
@@ -23,18 +24,41 @@ const loadedMarker = 'firedrill_dump_loaded'
 /** TCP avoids the temporary, socket-only server with which the official image initializes its data. */
 const ownHost = '127.0.0.1'
 
-const variables = ({ user, password, hosts }: DatabaseUrl) => ({
+const variables = ({ user, password, hosts, path }: DatabaseUrl) => ({
+  PGDATABASE: path || 'postgres',
   PGUSER: user || 'postgres',
   PGPASSWORD: password,
   PGPORT: `${hosts[0]!.port}`,
   PGCONNECT_TIMEOUT: '5',
 })
 
+const linesOf = (output: string): readonly string[] => output.split('\n').filter(Boolean)
+
 function query(server: ReplicaServer, ...statements: readonly string[]): Promise<string> {
-  const psql = ['psql', '-qAtX', `--host=${ownHost}`, `--dbname=${server.url.path || 'postgres'}`]
+  const psql = ['psql', '-qAtX', `--host=${ownHost}`]
   const commands = statements.map((statement) => `--command=${statement}`)
   return server.run([...psql, '--set=ON_ERROR_STOP=1', ...commands], variables(server.url))
 }
+
+async function listUnloggedTables(server: ReplicaServer): Promise<readonly string[]> {
+  async function listIn(database: string, qualifier: string): Promise<readonly string[]> {
+    const names = await query({ ...server, url: { ...server.url, path: database } }, listUnlogged)
+    return linesOf(names.replaceAll('"', '')).map((name) => qualifier + name)
+  }
+  const tables = [...(await listIn(server.url.path, ''))]
+  for (const database of linesOf(await query(server, otherDatabasesQuery)))
+    tables.push(...(await listIn(database, `${database}.`)))
+  return tables
+}
+
+const listOwnPaths = [
+  'SHOW data_directory',
+  "SELECT current_setting('data_directory') || '/pg_wal'",
+  'SELECT pg_tablespace_location(oid) FROM pg_tablespace',
+  `SELECT trim(folder) || '/.s.PGSQL.' || current_setting('port') || '.lock'
+    FROM unnest(string_to_array(current_setting('unix_socket_directories'), ',')) AS folder`,
+  'SHOW external_pid_file',
+]
 
 const exportLogin = (login: Login, host = ownHost): readonly string[] => [
   `export PGHOST=${shellQuote(host)} PGPORT=${login.port} PGUSER=${shellQuote(login.user || 'postgres')}`,
@@ -69,6 +93,7 @@ export const replication: Replication = {
     find: (server) => query(server, 'SHOW data_directory'),
     markAsReplica: 'rm -rf postmaster.pid pg_replslot/* && touch standby.signal',
   },
+  listOwnPaths: async (server) => linesOf(await query(server, ...listOwnPaths)),
   dumps: {
     checkRights: requireSuperuser,
     script: (login, file) =>
@@ -123,8 +148,7 @@ export const replication: Replication = {
       () => false,
       (error: unknown) => messageOf(error).includes('recovery'),
     ),
-  listUnloggedTables: async (server) =>
-    (await query(server, listUnlogged)).replaceAll('"', '').split('\n').filter(Boolean),
+  listUnloggedTables,
   promotion: (login) =>
     commandOf(
       [

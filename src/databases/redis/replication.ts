@@ -42,6 +42,13 @@ async function readInfo(server: ReplicaServer): Promise<Readonly<Record<string, 
   return Object.fromEntries(fields)
 }
 
+async function readSetting(server: ReplicaServer, name: string): Promise<string> {
+  const reply = await call(server, '--raw', 'CONFIG', 'GET', name)
+  const [key, value = ''] = reply.split('\n')
+  if (key !== name) throw new EnvironmentError(`${server.host} refused CONFIG: ${reply}`)
+  return value
+}
+
 export const replication: Replication = {
   findObstacle(description) {
     if (/cluster[-_]enabled[ ="']+yes|(redis|valkey)-cluster|--sentinel|-sentinel\b/i.test(description))
@@ -61,6 +68,7 @@ export const replication: Replication = {
     },
     asReplica: ({ host, url }) => ['--replicaof', host, `${url.hosts[0]!.port}`, '--replica-read-only', 'yes'],
   },
+  listOwnPaths: (server) => Promise.all(['dir', 'unixsocket', 'pidfile'].map((name) => readSetting(server, name))),
   ping: (server) => call(server, 'PING'),
   async prepareSource(source) {
     // Neither command changes a primary. They prove that the user may replicate and promote.

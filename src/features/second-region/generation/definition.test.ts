@@ -139,5 +139,10 @@ for (const [topology, service, message] of refusals)
   void test(`a second region is refused for ${(topology || service).trim()}`, (context) =>
     assert.rejects(load(context, topology, services + service), message))
 
+void test('a mount of a replicated store can be copied if it is not the data folder', async (context) => {
+  const { outline } = await load(context, 'second-region: { copy: [db:/etc/keys] }')
+  assert.deepEqual(outline.services.get('db-copy-b')!.volumes_from, ['db-b'])
+})
+
 void test("Bitnami's Postgres is refused, because its copy could be a second primary", (context) =>
   assert.rejects(load(context, '', services.replace('postgres:17', 'bitnami/postgresql')), /second primary/))

@@ -36,7 +36,8 @@ export const dumperOf = (store: string): string => `${store}-dump`
 export const writerOf = (store: string): string => twinOf(`${store}-writer`)
 
 const dumpPollMs = 1000
-export const dumpFile = '/dumps/latest.sql'
+export const dumpFolder = '/dumps'
+export const dumpFile = `${dumpFolder}/latest.sql`
 const writerConfig = '/tmp/haproxy.cfg'
 /** Each start of the container empties this folder, so the file never names a former process. */
 const writerPidFile = '/dev/shm/haproxy.pid'
@@ -139,7 +140,7 @@ function copiers({ lenders, paths, skipped = [], intervalMs, isMerged }: Copy): 
   return { [name]: copier(lenders[0], twinOf(name)), [twinOf(name)]: copier(lenders[1], name) }
 }
 
-const dumpVolume = (source: string) => ({ type: 'volume', source, target: '/dumps' })
+const dumpVolume = (source: string) => ({ type: 'volume', source, target: dumpFolder })
 
 function dumper(
   { image, build, platform, pull_policy: pullPolicy }: ComposeService,
@@ -156,7 +157,7 @@ function dumper(
     pull_policy: pullPolicy,
     init: true,
     user: 'root',
-    working_dir: '/dumps',
+    working_dir: dumpFolder,
     entrypoint: ['sh', '-c', loop, 'sh', dump],
     healthcheck: { disable: true },
     environment: { [passwordVariable]: url.password },

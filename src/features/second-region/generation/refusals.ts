@@ -116,9 +116,23 @@ function refuseUnknownNames({ file, outline, settings, topology }: Definition): 
 const replicationOf = ({ product }: ManagedStore) =>
   product === undefined ? undefined : databaseOf(product).replication
 
+/** @throws RunbookInvalid if a copy overlaps one of the paths in which a replicated store keeps its own files */
+export function refuseCopyOfData({ file, settings }: Definition, store: string, ownPaths: readonly string[]): void {
+  for (const [index, { service, path }] of settings[key].copy.entries()) {
+    const own = ownPaths.find((other) => isWithinPath(path, other) || isWithinPath(other, path))
+    if (service === store && own !== undefined)
+      reject(
+        file,
+        [key, 'copy', index],
+        `${store} is replicated, and ${own} belongs to its server, so a copy would damage it. Remove this entry, or name a path outside its data.`,
+      )
+  }
+}
+
 /** Returns the stores that get a replica or a dump, beginning with the app's database. */
-function chooseReplicated({ file, outline, settings, topology }: Definition): readonly ManagedStore[] {
-  const { pattern, replicate, copy, 'first-region-only': single } = settings[key]
+function chooseReplicated(definition: Definition): readonly ManagedStore[] {
+  const { file, outline, settings, topology } = definition
+  const { pattern, replicate, 'first-region-only': single } = settings[key]
   const { dependencies = [] } = topology
   const replica = dependencies.find(({ replicaOf }) => replicaOf !== undefined)
   if (replica !== undefined)
@@ -171,9 +185,7 @@ function chooseReplicated({ file, outline, settings, topology }: Definition): re
         path,
         `the pattern backup has no dumps of ${name}. Choose another pattern, or remove it from "replicate".`,
       )
-    const index = copy.findIndex((instance) => instance.service === name)
-    if (index !== -1)
-      reject(file, [key, 'copy', index], `${name} is replicated, so a copy would damage it. Remove this entry.`)
+    if (replication.dataFolder !== undefined) refuseCopyOfData(definition, name, [replication.dataFolder.defaultPath])
   }
   return stores
 }

@@ -5,6 +5,7 @@ import { observeState } from '#compose/state/observer.ts'
 import { findScheme } from '#databases/registry.ts'
 import type { Observation, ObserverScope } from '#extensions/observer.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
+import { dumpFolder } from '../generation/generate.ts'
 import { ReplicatedStore } from '../operator/replicas.ts'
 import { readPrimaryRegion } from '../operator/state.ts'
 import { maxDataAgeMs, type SecondRegion } from '../topology.ts'
@@ -18,13 +19,14 @@ async function describeStore(
   signal: AbortSignal,
 ): Promise<readonly StateItem[]> {
   const secondRegion = world.topology.secondRegion!
-  const { name, holder, successor } = displaced
+  const { name, holder, successor, mounts } = displaced
   const replication = findScheme(holder.product)?.database.replication
   const support = secondRegion.pattern === 'backup' ? replication?.dumps : replication
   const hasUrl = definition.settings.dependencies[name]?.url !== undefined
   const item = { ...found, isReplicable: hasUrl && support !== undefined }
   if (successor === undefined) return [item]
-  if (!secondRegion.replicated.includes(name)) return [{ ...item, transfer: transferOfStore(secondRegion, name) }]
+  if (!secondRegion.replicated.includes(name))
+    return [{ ...item, transfer: transferOfStore(secondRegion, name, mounts) }]
   // The user's own restore has replaced a destroyed disk.
   if (successor === holder) return [item]
 
@@ -61,6 +63,7 @@ function successionOf(world: ComposeWorld, secondRegion: SecondRegion, { signal 
       const state = findContainer(await world.containers(), successor)?.state
       return { name: successor.service, wasStarted: state !== 'created' }
     },
+    transferFolders: secondRegion.pattern === 'backup' ? [dumpFolder] : [],
     copies: {
       withinMs: maxDataAgeMs(secondRegion),
       pathsOf: (name) => copies.filter(({ service }) => service === name).map(({ path }) => path),

@@ -9,6 +9,7 @@ import { accepting, moved } from '#test/fixtures/rules/parts.ts'
 import {
   carts,
   compared,
+  copied,
   keys,
   loggedOut,
   page,
@@ -79,6 +80,11 @@ test('a twin that has stopped is not suggested for acceptance, but its files are
   }))
 
 test('a store that is to be replicated is no longer copied', () =>
-  assert.deepEqual(blockOf(moved(store('queue')), { copies: [{ service: 'queue', path: '/data' }] }), {
+  assert.deepEqual(blockOf(moved(copied(store('queue'))), { copies: [{ service: 'queue', path: '/data' }] }), {
     'second-region': { replicate: ['queue'], copy: [] },
+  }))
+
+test('a store that is to be replicated keeps the copy of its other mount', () =>
+  assert.deepEqual(blockOf(moved(store('queue')), { copies: [{ service: 'queue', path: '/keys' }] }), {
+    'second-region': { replicate: ['queue'] },
   }))

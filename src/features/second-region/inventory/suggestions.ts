@@ -16,9 +16,11 @@ function suggestCopying(location: string): Suggestion {
   return { list: 'copy', name: location, replaces: (list, name) => list === 'parts' && name === location }
 }
 
-/** A store cannot be both copied and replicated. */
-function suggestReplicating(store: string): Suggestion {
-  return { list: 'replicate', name: store, replaces: (list, name) => list === 'copy' && name.startsWith(`${store}:`) }
+/** The data of a store cannot be both copied and replicated. */
+function suggestReplicating({ location, item }: OpenPart): Suggestion {
+  const replaces = (list: string, name: string): boolean =>
+    isCopied(item) && list === 'copy' && name.startsWith(`${location}:`)
+  return { list: 'replicate', name: location, replaces }
 }
 
 function suggestForFiles({ location, item, isWanted }: OpenPart): readonly Suggestion[] {
@@ -41,7 +43,7 @@ function suggest(part: OpenPart): readonly Suggestion[] {
   if (isDisposable(item) && !isWanted)
     return [suggestAccepting(location, 'its name suggests that nobody needs this data')]
   if (item.kind === 'files') return suggestForFiles(part)
-  if (item.isReplicable) return [suggestReplicating(location)]
+  if (item.isReplicable) return [suggestReplicating(part)]
   const condition = 'only if it may be lost; otherwise give it a "url" to replicate it, or list it as "outside"'
   return [suggestAccepting(location, condition)]
 }

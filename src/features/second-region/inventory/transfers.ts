@@ -17,9 +17,15 @@ export function transferOfFiles({ copies, intervalMs }: SecondRegion, service: s
   return transferBy(covering, intervalMs)
 }
 
-/** The transfer of a store that has neither a replica nor a dump. */
-export function transferOfStore({ copies, intervalMs }: SecondRegion, store: string): Transfer {
-  const ofStore = copies.find(({ service }) => service === store)
+/** The transfer of a store that has neither a replica nor a dump. A copy of one of its other mounts does not count. */
+export function transferOfStore(
+  { copies, intervalMs }: SecondRegion,
+  store: string,
+  otherMounts: readonly Readonly<{ path: string }>[] = [],
+): Transfer {
+  const ofStore = copies.find(
+    ({ service, path }) => service === store && !otherMounts.some((mount) => isWithinPath(mount.path, path)),
+  )
   return transferBy(ofStore, intervalMs)
 }
 

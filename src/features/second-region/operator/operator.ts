@@ -90,8 +90,8 @@ export class RegionOperator {
     const hasReplicas = hasStandby && from === regionA && this.#plan.pattern !== 'backup'
     if (!hasReplicas) {
       await this.#stop(this.#instancesIn(to).filter((instance) => !this.#servesBothRegions(instance)))
-      await this.#createReplicas(from, to)
       await this.#startCopying(from, to)
+      await this.#createReplicas(from, to)
     }
     await this.#step('drain', `Stop the app in region ${formatList(serving)}`, () => this.#stopApps(serving))
     await this.#step('catch-up', `Wait until region ${to} has every write and file`, () =>
@@ -110,9 +110,10 @@ export class RegionOperator {
   /** Brings region b into the state of the pattern. None of the user's services runs there. */
   async #makeStandby(): Promise<void> {
     const { pattern } = this.#plan
+    // The files come first, because a replica may need one of them, such as a key, when it starts.
+    await this.#startCopying(regionA, regionB)
     if (pattern === 'backup') await this.#startDumping()
     else await this.#createReplicas(regionA, regionB)
-    await this.#startCopying(regionA, regionB)
     await writeStandbyState(this.#world, { hasStandby: true })
     if (pattern === 'backup' || pattern === 'pilot-light') return
     if (pattern === 'one-writer') await this.#pointWritersAt(regionA)
@@ -237,6 +238,7 @@ export class RegionOperator {
   async #startCopying(from: Region, to: Region): Promise<void> {
     const { copies } = this.#plan
     if (copies.length === 0) return
+    for (const store of this.#stores) await store.checkCopies(from)
     await this.#step(
       'replication',
       `Copy ${formatList(copies.map(({ service, path }) => `${service}:${path}`))} to region ${to} periodically`,

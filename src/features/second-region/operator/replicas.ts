@@ -16,9 +16,11 @@ import { quoteOutput } from '#util/quoted-output.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { Definition } from '#compose/load/definition.ts'
 import { type ComposeWorld, findContainer } from '#compose/health.ts'
+import { findOwnPaths } from '#compose/state/store-mounts.ts'
 import type { Instance } from '#compose/topology.ts'
 import type { ReplicaRemnant } from '../evidence.ts'
 import { dumperOf, dumpFile, homeNameOf } from '../generation/generate.ts'
+import { refuseCopyOfData } from '../generation/refusals.ts'
 
 const pollIntervalMs = 100
 /** The promotion empties the options file as the container's user, who may not be root. */
@@ -76,6 +78,12 @@ export class ReplicatedStore {
 
   loginIn(region: Region): Login {
     return loginOf(this.#url, this.hostIn(region))
+  }
+
+  /** @throws UserError if the topology copies a path in which the running server keeps its own files */
+  async checkCopies(region: Region): Promise<void> {
+    if (!this.#world.topology.secondRegion!.copies.some(({ service }) => service === this.name)) return
+    refuseCopyOfData(this.#definition, this.name, (await findOwnPaths(this.#serverIn(region)))!)
   }
 
   /** Replaces the data of the stopped server in `to`, and proves that it is read-only and receives writes. */
