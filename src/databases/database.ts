@@ -11,6 +11,7 @@ import type { Attempt } from '#drivers/attempt.ts'
 import type { Connector, DatabaseConnection, DatabaseDriver, DatabaseOptions, Discovery } from '#drivers/database.ts'
 import type { ConfiguredDriver } from '#drivers/driver.ts'
 import type { Connect, RunSettings } from '#drivers/guarded/connection.ts'
+import type { ListContents } from './contents.ts'
 import type { Replication } from './replication.ts'
 
 /** The export `database` of a folder's database.ts. Every command loads it, so it imports client code only on demand. */
@@ -51,6 +52,8 @@ export interface Database {
    */
   readonly isEmptyScript?: string
   loadDriver(): Promise<UrlDriver>
+  /** Enables the comparison of a server's data before and after a move or a restore. */
+  loadContents?(): Promise<ListContents>
   /** Enables the fault `database-failover`. */
   readonly failover?: EmulatedFailover
   /** Enables a replica in a generated second region. */

@@ -77,6 +77,23 @@ export type Supervisor = 'compose' | 'docker' | 'firedrill'
  */
 export type Job = (input: unknown, limits: Readonly<{ memoryBytes: number; limitMs: number }>) => Promise<unknown>
 
+export interface StreamRequest {
+  /** Additional environment variables, as `NAME=value`. */
+  readonly variables?: readonly string[]
+  /** Receives the standard output in pieces. The command is slowed down to the pace of this function. */
+  readonly onOutput: (bytes: Buffer) => void
+  readonly signal: AbortSignal
+}
+
+export interface StreamResult {
+  readonly exitCode: number
+  /** The end of the standard error output. */
+  readonly stderr: string
+}
+
+/** Each mount has a root of its own, so that it hides neither a tool nor another mount. */
+export const volumeRoot = (index: number): string => `/volumes/${index}`
+
 /** The interface that every drill uses, whether it runs on containers or on an external system. */
 export interface RunningWorld<T extends Topology = Topology> extends AsyncDisposable {
   readonly name: string
@@ -149,6 +166,18 @@ export interface Containers {
     limitMs: number,
     signal: AbortSignal,
   ): ReturnType<Containers['exec']>
+  /** Like `exec`, for output of any size. */
+  execStreaming(target: Target, argv: readonly string[], request: StreamRequest): Promise<StreamResult>
+  /**
+   * Like `execStreaming`, in a temporary container that has bash and coreutils. The target may be in any state.
+   * @param mounts paths of the target's mounts, each of which appears read-only below `volumeRoot` of its index
+   */
+  execInVolumes(
+    target: Target,
+    mounts: readonly string[],
+    argv: readonly string[],
+    request: StreamRequest,
+  ): Promise<StreamResult>
   /** Builds one of firedrill's images if it is missing. `signal` interrupts the build and the job. */
   prepareJob(image: string, signal: AbortSignal): Promise<Job>
   /** Adds to the secrets that are redacted, also by later commands. Call it before a service can log them. */

@@ -21,12 +21,12 @@ import {
  * A dedicated account for replication, which cannot change the app's data. The administrator's account is not used,
  * because its password may exceed the length that CHANGE MASTER accepts.
  */
-const account = { user: 'firedrill_replica', password: 'Only-in-a-drill-1' }
+export const account = { user: 'firedrill_replica', password: 'Only-in-a-drill-1' }
 /** A database that never exists. Dropping it is still a logged write. */
 const markerDatabase = 'firedrill_marker'
 const dropMarker = `DROP DATABASE IF EXISTS ${markerDatabase}`
 /** An empty database, which the last statement of a dump creates. */
-const loadedMarker = 'firedrill_dump_loaded'
+export const loadedMarker = 'firedrill_dump_loaded'
 /** The first versions with the terms SOURCE and REPLICA. MySQL 8.4 has no others. */
 const minVersions = { MariaDB: '10.5.2', MySQL: '8.0.23' }
 const promoteWithinS = 600
@@ -50,7 +50,7 @@ const loginOptions = ({ host, port, user }: Login): string =>
   `-h ${shellQuote(host)} -P ${port} -u ${shellQuote(user || 'root')}`
 
 /** The lines that define the shell function `sql`. */
-const defineClient = (login: Login): readonly string[] => [
+export const defineClient = (login: Login): readonly string[] => [
   ...exportPassword(login, 'MYSQL_PWD'),
   ...chooseProgram('client', 'mariadb', 'mysql'),
   `sql() { $client ${loginOptions(login)} "$@"; }`,

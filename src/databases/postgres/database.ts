@@ -51,6 +51,7 @@ export const database: Database = {
     variablesFor: (password) => Object.fromEntries(adminPassword.map((name) => [name, password])),
   },
   loadDriver: async () => (await import('./driver.ts')).driver,
+  loadContents: async () => (await import('./contents.ts')).listContents,
   failover: {
     connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
     connectionLimitError: /too many (clients|connections)|remaining connection slots/,

@@ -22,9 +22,9 @@ const promoteWithinS = 600
 /** The marker of a loaded dump is a replication origin, because no later dump includes one. */
 const loadedMarker = 'firedrill_dump_loaded'
 /** TCP avoids the temporary, socket-only server with which the official image initializes its data. */
-const ownHost = '127.0.0.1'
+export const ownHost = '127.0.0.1'
 
-const variables = ({ user, password, hosts, path }: DatabaseUrl) => ({
+export const variables = ({ user, password, hosts, path }: DatabaseUrl) => ({
   PGDATABASE: path || 'postgres',
   PGUSER: user || 'postgres',
   PGPASSWORD: password,

@@ -44,6 +44,7 @@ export const database: Database = {
   // The section has a line for each database with keys.
   isEmptyScript: String.raw`[ "$({ redis-cli INFO keyspace || valkey-cli INFO keyspace; } | tr -d '\r\n')" = '# Keyspace' ]`,
   loadDriver: async () => (await import('./driver.ts')).driver,
+  loadContents: async () => (await import('./contents.ts')).listContents,
   failover: {
     connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
     connectionLimitError: /max number of clients/,

@@ -16,7 +16,7 @@ import {
 } from '../replication.ts'
 
 /** The lines that define the shell function `cli`. */
-function defineClient(login: Login): readonly string[] {
+export function defineClient(login: Login): readonly string[] {
   const user = login.user === '' || login.user === 'default' ? '' : ` --user ${shellQuote(login.user)}`
   return [
     ...exportPassword(login, 'REDISCLI_AUTH'),

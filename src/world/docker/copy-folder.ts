@@ -2,12 +2,11 @@
 // used only to transfer the copy to another Docker host.
 import { posix } from 'node:path'
 import type Dockerode from 'dockerode'
-import { roleLabel } from '#schema/world/labels.ts'
 import { lastLines } from '#util/child-process.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { runInContainer } from './docker-output.ts'
 import { freeze, thaw } from './freeze.ts'
-import { creationIdLabel, worldLabel } from './world-containers.ts'
+import { type FolderOwner, remount, startIdleContainer } from './remount.ts'
 
 const copyTimeoutMs = 30 * 60_000
 
@@ -28,29 +27,6 @@ const secondPass = String.raw`
   cd "$2"; list | comm -z -23 - /unchanged | cut -z -d ' ' -f 2- | xargs -0 rm -rf
   cp -aT --reflink=auto --update=none "$1" "$2"`
 
-/**
- * Returns the settings that mount the volume containing `path` at `target` in another container, and the path of the
- * folder in that container.
- * @throws EnvironmentError
- */
-async function remount({ docker, id }: FolderOwner, path: string, target: string) {
-  const { Name, Mounts, HostConfig } = await docker.getContainer(id).inspect()
-  const covering = Mounts.filter(
-    ({ Destination, Type }) => Type !== 'tmpfs' && `${path}/`.startsWith(`${Destination}/`),
-  )
-  const [own] = covering.toSorted((left, right) => right.Destination.length - left.Destination.length)
-  if (own === undefined) throw new EnvironmentError(`${path} of ${Name.slice(1)} is not in a volume. Mount one there`)
-  // Prefer the mount as it was requested, because only that includes a volume's subpath.
-  const stated = HostConfig.Mounts?.find(({ Target }) => Target === own.Destination)
-  const mount = stated ?? { Type: own.Type as Dockerode.MountType, Source: own.Name ?? own.Source }
-  return { mount: { ...mount, Target: target }, folder: posix.join(target, posix.relative(own.Destination, path)) }
-}
-
-interface FolderOwner {
-  readonly docker: Dockerode
-  readonly id: string
-}
-
 interface FolderCopy {
   readonly from: FolderOwner
   readonly to: FolderOwner
@@ -62,22 +38,11 @@ interface FolderCopy {
 /** Starts an idle container with these mounts, and returns a function that runs a script in it. */
 async function startTool(
   cleanup: AsyncDisposableStack,
-  { docker, id }: FolderOwner,
+  owner: FolderOwner,
   { image, path }: FolderCopy,
   mounts: Dockerode.MountConfig,
 ) {
-  const { Labels } = (await docker.getContainer(id).inspect()).Config
-  const container = await docker.createContainer({
-    Image: image,
-    Entrypoint: ['sleep', 'infinity'],
-    User: 'root',
-    Healthcheck: { Test: ['NONE'] },
-    Labels: { [worldLabel]: Labels[worldLabel]!, [creationIdLabel]: Labels[creationIdLabel]!, [roleLabel]: 'job' },
-    NetworkDisabled: true,
-    HostConfig: { Mounts: mounts, NetworkMode: 'none', SecurityOpt: ['label=disable'] },
-  })
-  cleanup.defer(() => container.remove({ force: true, v: true }))
-  await container.start()
+  const container = await startIdleContainer(cleanup, owner, image, { Mounts: mounts })
   async function run(script: string, ...folders: readonly string[]): Promise<void> {
     const limits = { what: `${path} was not copied`, limitMs: copyTimeoutMs, variables: [], maxBytes: undefined }
     const { exitCode, stderr } = await runInContainer(container, ['sh', '-ec', script, 'sh', ...folders], limits)

@@ -6,7 +6,7 @@ import type { ProcessResult } from '#util/child-process.ts'
 import { ignoreStatus, setStreamTimeout } from './docker-client.ts'
 import { guardExec } from './freeze.ts'
 
-const stdoutNumber = 1
+export const stdoutNumber = 1
 
 /** Joins the payloads of the selected streams. Dockerode's decoder is recursive, and many tiny frames overflow the stack. */
 function decodeFrames(raw: Buffer, isSelected: (stream: number) => boolean = () => true): string {

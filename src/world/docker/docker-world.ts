@@ -31,6 +31,7 @@ import type {
   LogRequest,
   ContainerWorld,
   StartPriority,
+  StreamRequest,
   Supervisor,
 } from '../running-world.ts'
 import { readTopology } from '../topology-environment.ts'
@@ -52,6 +53,7 @@ import { followEvents } from './docker-events.ts'
 import { readContainerFile, writeContainerFile } from './docker-files.ts'
 import { limitContainer, readContainerLimits, readContainerStatistics } from './docker-limits.ts'
 import { readContainerOutput, runInContainer } from './docker-output.ts'
+import { streamFromContainer, streamFromVolumes } from './exec-stream.ts'
 import { copyFolder } from './copy-folder.ts'
 import { DockerGateway, publishedGateway } from './docker-gateway.ts'
 import { forwardOverSsh } from './ssh-forward.ts'
@@ -305,11 +307,7 @@ export class DockerWorld implements ContainerWorld {
     )
   }
 
-  async execWithTools(
-    target: Target,
-    argv: readonly string[],
-    limitMs = execTimeoutMs,
-  ): ReturnType<ContainerWorld['exec']> {
+  async execWithTools(target: Target, argv: readonly string[], limitMs = execTimeoutMs): Promise<ProcessResult> {
     const pod = findService(this.topology, target)?.pod
     if (pod === undefined) return this.exec(target, argv, limitMs)
     const { Image: image, Config } = await this.inspect({ site: target.site, service: pod })
@@ -322,6 +320,15 @@ export class DockerWorld implements ContainerWorld {
     const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
     const files = (await this.actor.actionsOf(target))?.files ?? []
     return this.on(target, ({ id }, docker) => runInCopy(docker, { id, argv, what, limitMs, files }, signal))
+  }
+
+  async execStreaming(target: Target, argv: readonly string[], request: StreamRequest) {
+    return this.on(target, (container) => streamFromContainer(container, argv, request))
+  }
+
+  async execInVolumes(target: Target, mounts: readonly string[], argv: readonly string[], request: StreamRequest) {
+    const { Image: image } = (await this.inspect(wanTarget)).Config
+    return this.on(target, ({ id }, docker) => streamFromVolumes({ docker, id }, { image, mounts, argv }, request))
   }
 
   async prepareJob(image: string, signal: AbortSignal): Promise<Job> {

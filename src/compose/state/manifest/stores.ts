@@ -1,0 +1,92 @@
+// Takes a manifest of everything that a database server has stored, and compares two of them.
+import type { Definition, ListedServer } from '#databases/contents.ts'
+import { databaseOf, requireScheme } from '#databases/registry.ts'
+import { parseDatabaseUrl } from '#databases/url.ts'
+import type { ChangedDefinition, ComparedStore } from '#schema/record/manifests.ts'
+import type { Target } from '#schema/topology/service.ts'
+import { lastLines } from '#util/child-process.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { throwIfInterrupted } from '#util/wait.ts'
+import type { ComposeWorld } from '../../health.ts'
+import { compareTables } from './compare-tables.ts'
+import { splitRecords } from './records.ts'
+import { type DefinitionDigest, StoreManifest } from './store-manifest.ts'
+
+export type { StoreManifest }
+
+const lineFeed = 0x0a
+
+export function canListStore(url: string): boolean {
+  const { database, namesMonitors } = requireScheme(parseDatabaseUrl(url).scheme)
+  return database.loadContents !== undefined && !namesMonitors
+}
+
+/**
+ * @param url only its user, password, port and database matter, because the server's own programs run in its container
+ * @param scratch a folder that must exist for as long as the manifest is compared
+ * @throws EnvironmentError if the server cannot be listed completely
+ */
+export async function takeStoreManifest(
+  world: ComposeWorld,
+  server: Target,
+  url: string,
+  scratch: string,
+  signal: AbortSignal,
+): Promise<StoreManifest> {
+  const stream: ListedServer['stream'] = async ({ argv, variables }, onLine) => {
+    const { exitCode, stderr } = await world.execStreaming(server, argv, {
+      variables: Object.entries(variables).map((pair) => pair.join('=')),
+      onOutput: splitRecords(lineFeed, onLine),
+      signal,
+    })
+    if (exitCode === 0) return
+    // The standard output has rows, so it is never quoted.
+    throw new EnvironmentError(lastLines(stderr, 3) || `${argv[0]} is missing, or failed with exit code ${exitCode}`)
+  }
+  const parsed = parseDatabaseUrl(url)
+  const manifest = new StoreManifest(scratch)
+  const listContents = await databaseOf(parsed.scheme).loadContents?.()
+  if (listContents === undefined) throw new EnvironmentError(`firedrill cannot list the data of ${server.service}`)
+  try {
+    await listContents({ url: parsed, stream }, manifest)
+  } catch (error) {
+    throwIfInterrupted(signal)
+    const reason = world.redact(messageOf(error)).replaceAll(/\s+/g, ' ').trim()
+    throw new EnvironmentError(`cannot list the data of ${server.service}: ${reason}`, { cause: error })
+  }
+  return manifest
+}
+
+function findChange(before?: DefinitionDigest, after?: DefinitionDigest): ChangedDefinition['change'] | undefined {
+  if (before?.parts.includes(null) || after?.parts.includes(null)) return undefined
+  if (before === undefined) return 'added'
+  if (after === undefined) return 'missing'
+  const join = ({ parts }: DefinitionDigest): string => parts.map(String).toSorted().join()
+  return join(before) === join(after) ? undefined : 'changed'
+}
+
+function compareDefinitions(before: StoreManifest, after: StoreManifest): readonly ChangedDefinition[] {
+  const changed: ChangedDefinition[] = []
+  function report({ label, name, tableId }: Definition, change: ChangedDefinition['change']): void {
+    const isTableMissing = tableId !== undefined && !(before.tables.has(tableId) && after.tables.has(tableId))
+    if (!isTableMissing) changed.push({ label, name, change })
+  }
+  for (const [id, definition] of new Map([...after.definitions, ...before.definitions])) {
+    const change = findChange(before.definitions.get(id), after.definitions.get(id))
+    if (change !== undefined) report(definition, change)
+  }
+  for (const [id, sequence] of before.sequences)
+    if (sequence.state === 'ahead' && after.sequences.get(id)?.state === 'behind') report(sequence, 'behind')
+  return changed
+}
+
+export async function compareStores(before: StoreManifest, after: StoreManifest): Promise<ComparedStore> {
+  const compared: ComparedStore = {
+    tables: await compareTables(before, after),
+    definitionCount: before.definitions.size,
+    definitions: compareDefinitions(before, after),
+  }
+  if (Math.max(before.lastJobMs, after.lastJobMs) >= Math.min(before.startMs, after.startMs))
+    compared.hasRunOwnJobs = true
+  return compared
+}

@@ -1,0 +1,46 @@
+// A manifest of files covers every name and size, in a container that has never run.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { compareFiles } from '#compose/state/manifest/files.ts'
+import { worldLabel } from '#world/docker/world-containers.ts'
+import { openManifests, toolImage } from '../rigs/manifests.ts'
+import { Rig } from '../rigs/rig.ts'
+import { docker } from '../rigs/run-program.ts'
+
+const fill = String.raw`cd /data; mkdir -p 'up [1]/deep' empty /usr/local/bin
+  touch -- $'line\nfeed' $'bad\xff' $'bad\xfe' '-rf' 'back\slash' 'two  .spaces' é 'up [1]/deep/a' /usr/local/bin/sort
+  head -c 5M /dev/zero >large; ln -s $'../a b\n' link; ln -s /etc outside; mkfifo pipe; chmod 0 é`
+const damage = String.raw`cd /data; rm $'line\nfeed' $'bad\xff' 'up [1]/deep/a'; touch zebra
+  printf x | dd of=large bs=1 seek=5000000 conv=notrunc; ln -sfn $'../a c\n' link`
+
+test('files with odd names are compared in their innermost folders', async () => {
+  await using rig = await Rig.open('manifest')
+  using manifests = openManifests()
+  const options = [`--label=${worldLabel}=${rig.name}`, '--network=none', '--user=root', '--entrypoint=bash']
+  const mounts = ['/data', '/data/up [1]', '/usr/local']
+  const owner = await docker('create', ...options, ...mounts.map((path) => `--volume=${path}`), toolImage)
+  const change = (script: string) =>
+    docker('run', '--rm', ...options, `--volumes-from=${owner}`, toolImage, '-ec', script)
+  await change(`find /usr/local -mindepth 1 -delete; ${fill}`)
+  const paths = [...mounts, '/data/absent', '/not/mounted']
+  const before = await manifests.ofFiles(owner, paths)
+  await change(damage)
+  const after = await manifests.ofFiles(owner, paths.toReversed())
+
+  const unchanged = { missing: 0, different: 0, added: 0, examples: {} }
+  assert.deepEqual(await compareFiles(before, after, ['/data', '/data/up [1]', '/data/empty']), [
+    {
+      path: '/data',
+      total: 10,
+      missing: 2,
+      different: 2,
+      added: 1,
+      examples: { missing: '/data/bad\uFFFD', different: '/data/large', added: '/data/zebra' },
+    },
+    { ...unchanged, path: '/data/up [1]', total: 1, missing: 1, examples: { missing: '/data/up [1]/deep/a' } },
+    { ...unchanged, path: '/data/empty', total: 0 },
+  ])
+  assert.deepEqual(await compareFiles(before, after, ['/usr/local/bin/sort']), [
+    { ...unchanged, path: '/usr/local/bin/sort', total: 1 },
+  ])
+})
