@@ -308,7 +308,7 @@ export const entries: readonly Entry[] = [
     truth: {
       verdict: 'unknown',
       caughtBy: /^parts-survive nothing shows that worker would survive/,
-      cause: /may only be polling/,
+      cause: /may do no work: no step verifies it/,
       why: 'The lost worker keeps its lock. The other one makes the same calls as before, but does no job.',
     },
   },
@@ -318,7 +318,7 @@ export const entries: readonly Entry[] = [
     truth: {
       verdict: 'unknown',
       caughtBy: /^parts-survive nothing shows that worker would survive/,
-      cause: /add an "effect"/,
+      cause: /the workload has no "effect"/,
       why: 'The surviving worker becomes the leader and logs that, but listens to another queue.',
     },
   },

@@ -82,8 +82,9 @@ export const secondRegionEntries: readonly Entry[] = [
     why: 'The old primary accepts the writes of the clients in region a after the standby has been promoted.',
   }),
   recoveryPlan('complete', {
-    verdict: 'pass',
-    why: 'The plan fences region a, promotes the replica, starts every service, and moves the users. The app then updates an old row.',
+    verdict: 'unknown',
+    caughtBy: /^parts-survive nothing shows that scheduler would survive/,
+    why: 'The plan fences region a, promotes the replica, starts every service, and moves the users. No step verifies the scheduler.',
   }),
   recoveryPlan('no-fence', {
     verdict: 'fail',
@@ -132,17 +133,17 @@ export const secondRegionEntries: readonly Entry[] = [
   }),
   recoveryPlan('updated-notes', {
     verdict: 'unknown',
-    caughtBy: /^parts-survive nothing shows that db:notes would survive/,
+    caughtBy: /^parts-survive nothing shows that db:notes and scheduler would survive/,
     why: 'A script hides the newest notes, which the load wrote. No request reads that column.',
   }),
   recoveryPlan('reset-total', {
     verdict: 'unknown',
-    caughtBy: /^parts-survive nothing shows that db:totals would survive/,
+    caughtBy: /^parts-survive nothing shows that db:totals and scheduler would survive/,
     why: 'While the app is stopped, a script overwrites a value that each write changes.',
   }),
   recoveryPlan('rewound-sequence', {
     verdict: 'unknown',
-    caughtBy: /^parts-survive nothing shows that db:tags would survive/,
+    caughtBy: /^parts-survive nothing shows that db:tags and scheduler would survive/,
     why: 'A script sets back the sequence of a table to which the load adds nothing.',
   }),
   mariadbPlan('complete', [], {
@@ -160,9 +161,10 @@ export const secondRegionEntries: readonly Entry[] = [
     why: 'The script leaves the option --read-only, so the server refuses writes after its next start.',
   }),
   standby('idle', 'none', {
-    verdict: 'pass',
+    verdict: 'unknown',
+    caughtBy: /^parts-survive nothing shows that scheduler would survive/,
     cause: /app-b called updates.example.com. The topology accepts that/,
-    why: "On a replica, the app skips its migration and the scheduler sends nothing. The app's update check is accepted.",
+    why: "On a replica, the app skips its migration and the scheduler sends nothing. The app's update check is accepted. The built-in plan has no step that verifies the scheduler.",
   }),
   standby('sends-mail', 'mails', {
     verdict: 'fail',

@@ -34,6 +34,7 @@ import { applicabilityProblems } from './applicability.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
 import { restoreProblems } from './restore-problems.ts'
+import { verifiesProblems } from './verifies-problems.ts'
 
 /** Maximum number of IDs to list in an error message. */
 const maxListedIds = 20
@@ -81,6 +82,7 @@ function methodProblems(loaded: Runbook, options: Options): readonly Problem[] {
     ...skippedFailbackProblems(loaded),
     ...idProblems(leaves),
     ...restoreProblems(runbook),
+    ...verifiesProblems(runbook),
     ...misfitProblems(leaves, runbook.topology),
     ...uncausedStepProblems(leaves, runbook),
     ...applicabilityProblems(runbook),

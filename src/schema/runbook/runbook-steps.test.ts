@@ -19,6 +19,7 @@ for (const [situation, fields, expected] of [
   ['after a wait for the recovery', { method: [kill, waitFor('failover-complete'), probe] }, []],
   ['after a fault that is waited out', { method: [{ fault: { ...fault, for: '5s', 'wait-out': true } }, probe] }, []],
   ['after a background fault', { method: [{ fault: { ...fault, background: true } }, probe] }, []],
+  ['that verifies a worker', { method: [kill, { ...probe, verifies: 'db2' }] }, []],
   ['that is skipped', { method: [kill, { ...probe, skipped: 'unsupported' }] }, []],
   ['before the first command of a plan', { method: [kill], failover: [probe, script, probe] }, ['failover[0]']],
 ] as const)

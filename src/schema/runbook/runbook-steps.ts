@@ -82,7 +82,8 @@ export const injectsMainFault = ({ fault, skipped }: SingleStep): boolean =>
 function beginsRecovery(step: SingleStep): boolean {
   if (step.fault !== undefined) return step.fault['wait-out'] === true && !step.fault.background
   const event = step['wait-for']?.event
-  const awaitsRecovery = (event !== undefined && event !== 'suspected') || step.until === 'recovered'
+  const awaitsRecovery =
+    (event !== undefined && event !== 'suspected') || step.until === 'recovered' || step.verifies !== undefined
   return isCommand(step) || step.heal !== undefined || awaitsRecovery
 }
 
@@ -99,7 +100,7 @@ export function alertLeaves(runbook: Runbook): readonly LeafStep[] {
     return fault !== undefined && (earlier === undefined || precedes(earlier, fault))
   }
   const isProbe = ({ step }: LeafStep): boolean =>
-    (step['wait-for']?.http ?? step['wait-for']?.prometheus) !== undefined
+    (step['wait-for']?.http ?? step['wait-for']?.prometheus) !== undefined && step.verifies === undefined
   return [...leadingLeaves(runbook).filter(isProbe), ...leaves.filter(isProbe).filter(followsFault)]
 }
 

@@ -160,6 +160,10 @@ const singleKeys = {
     description:
       "End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`. After an emulated failover, the hold lasts longer than stated if it could not otherwise show a missed limit. If neither an emulated failover nor a cluster's `failover-complete` precedes the hold, it does not end early until the limit of `app-recovery` has passed, because the outage may be yet to come.",
   }),
+  verifies: nonEmptyText.optional().meta({
+    description:
+      "The worker whose work this step [checks](../how-to/your-worker.md#other-jobs). The step is an `exec`, an `http` or a `wait-for` with a probe, and must fail unless the worker's successor has done a job. It counts only after the successor has taken over.",
+  }),
   note: nonEmptyText.optional().describe('Add this text to the timeline.'),
   manual: nonEmptyText.optional().describe('An instruction or a question that a person confirms or declines.'),
   expect: expectation
@@ -183,6 +187,11 @@ function hasFittingAssertions(step: { readonly expect?: object }): boolean {
   return stated.every(([, kinds]) => kinds.some((kind) => kind in step))
 }
 
+function canVerify(step: { readonly 'wait-for'?: { readonly event?: string } }): boolean {
+  const wait = step['wait-for']
+  return 'exec' in step || 'http' in step || (wait !== undefined && wait.event === undefined)
+}
+
 function stepList<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
   return z.array(item).min(1).max(maxSteps, `expected at most ${maxSteps} steps`)
 }
@@ -198,6 +207,10 @@ function stepOf<Keys extends z.ZodRawShape>(keys: Keys, kinds: readonly string[]
     .refine(
       (value) => !('until' in value) || 'hold' in value || value.until === 'measured',
       'expected "until" only in a hold step',
+    )
+    .refine(
+      (value) => !('verifies' in value) || canVerify(value),
+      'expected "verifies" only in an exec, an http, or a wait-for with a probe',
     )
     .refine(
       (value) => !('until' in value && 'expect' in value),

@@ -22,6 +22,9 @@ export function shortName(all: readonly Target[], target: Target): string {
   return isAmbiguous ? targetName(target) : target.service
 }
 
+/** The replicas of the compose service `worker` are named `worker-1`, `worker-2` and so on. */
+export const withoutReplicaNumber = (name: string): string => name.replace(/-\d+$/, '')
+
 export function includesTarget(targets: readonly Target[], { site, service }: Target): boolean {
   return targets.some((target) => target.site === site && target.service === service)
 }

@@ -214,3 +214,16 @@ for (const { scheme, pattern, topology } of designs.filter(hasDistinctCommands))
       assert.deepEqual(stepsOf(redactRunbook(runbook, runbookRedactor(runbook, secrets))), stepsOf(runbook))
     }
   })
+
+void test('a step that verifies a worker names a service, and follows the handover', async (context) => {
+  const check = (name: string) => `{ verifies: ${name}, exec: { in: db-b, command: check } }`
+  const load = (...steps: string[]) =>
+    createProject(context, { plan: `failover: [${steps.join()}]` }).load('region-loss')
+
+  const { failover } = await load('{ drain: a }', check('app'))
+  assert.equal(failover?.[1]?.verifies, 'app')
+  await assert.rejects(load('{ drain: a }', check('ap')), /failover\[1\]\.verifies: expected .*app.*found "ap"/)
+  await assert.rejects(load(check('app'), '{ drain: a }'), /app may not have taken over at this step/)
+  for (const step of ['hold: 1s', 'wait-for: { event: steady }'])
+    await assert.rejects(load('{ drain: a }', `{ verifies: app, ${step} }`), /expected "verifies" only in an exec/)
+})

@@ -7,7 +7,7 @@ import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
 import { isAccepted } from './accepted-parts.ts'
-import { aliasHint, findDoubtAboutWork } from './standby-work.ts'
+import { aliasHint, examineWork } from './standby-work.ts'
 import { callersIn, edgesOf } from '#judge/measure/services/dependencies.ts'
 
 export interface Assessment {
@@ -17,6 +17,8 @@ export interface Assessment {
   readonly evidence: string
   /** A step that the recovery plan lacks, as a predicate such as `starts worker-b`. */
   readonly missingStep?: string | undefined
+  /** Set for a worker that a step could verify. */
+  readonly lacksProof?: true | undefined
 }
 
 const verified = (evidence: string): Assessment => ({ state: 'verified', evidence })
@@ -58,8 +60,8 @@ function assessAbsent({ holder, possibleSuccessors = [] }: StateItem, record: Dr
 }
 
 function assessService(item: StateItem, record: DrillRecord): Assessment {
-  const doubt = findDoubtAboutWork(item, record)
-  return doubt === undefined ? verified(`${item.successor} runs without a new symptom`) : unverified(doubt)
+  const { isVerified, evidence, lacksProof } = examineWork(item, record)
+  return isVerified ? verified(evidence) : { ...unverified(evidence), lacksProof }
 }
 
 function assessDatabase({ stack, lost: lostWrites, lostMarkers }: History): Assessment {

@@ -34,7 +34,7 @@ function withSymptoms(item: AssessedItem, move: Move, drill: Drill): Assessment 
   if (item.kind === 'service' && hasFailed)
     return { state: 'lost', evidence: `${item.successor} runs, but did not recover`, isWanted: true }
   const doubt = findDoubt(item, move, drill)
-  if (doubt === undefined) return { state, evidence, isWanted: false }
+  if (doubt === undefined) return { ...item.assessment, isWanted: false }
   const isWanted = move.broken.length + move.loggedOut.length > 0
   return { state: state === 'incidental' ? 'unverified' : state, evidence: `${evidence}; ${doubt}`, isWanted }
 }

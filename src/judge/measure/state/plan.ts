@@ -1,5 +1,7 @@
 // Suggests for each open part whether to transfer it or to accept it, as one block for the topology file.
+import type { StateItem } from '#schema/record/app-state.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
+import { withoutReplicaNumber } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import type { Part } from './inventory.ts'
 import { suggestAccepting, type Suggestion, type TransferSettings } from './suggestion.ts'
@@ -11,7 +13,27 @@ const noTransfers: TransferSettings = {
   ],
 }
 
-function suggest(part: Part, transfers: TransferSettings): readonly Suggestion[] {
+/**
+ * Accepts a worker that lacks a proof, and offers the step that would verify it.
+ * @param verified its name for the key `verifies`
+ */
+export function suggestForWorker(name: string, { standbyServices }: Topology, verified = name): Suggestion {
+  const place = standbyServices === undefined ? 'after the fault in your runbook' : 'at the end of the recovery plan'
+  const comment = [
+    'only if you have checked that its successor does its work',
+    `to verify that instead, complete this step, and add it ${place}:`,
+    `  - verifies: ${verified}`,
+    '    exec: { in: SERVICE, command: A COMMAND THAT FAILS UNLESS A NEW JOB WAS DONE }',
+  ]
+  return suggestAccepting(name, comment.join('\n'))
+}
+
+/** The replicas of a service share its name. Any other shared name is a network alias, which is no service. */
+function verifiableNameOf({ service, holder }: StateItem): string {
+  return withoutReplicaNumber(holder) === service ? service : holder
+}
+
+function suggest(part: Part, topology: Topology, transfers: TransferSettings): readonly Suggestion[] {
   const { location, item } = part
   if (item.kind === 'table') {
     const ofSteps = item.successor === item.holder ? 'add it to the backup' : "correct the recovery plan's scripts"
@@ -23,6 +45,7 @@ function suggest(part: Part, transfers: TransferSettings): readonly Suggestion[]
   if (item.stoppedSuccessor !== undefined) return []
   if (item.kind !== 'files' && item.successor === null)
     return [suggestAccepting(location, 'only if the app can do without it; otherwise run it in every region')]
+  if (part.lacksProof) return [suggestForWorker(location, topology, verifiableNameOf(item))]
   if (item.kind === 'service')
     return [suggestAccepting(location, `only if you have checked that ${item.successor} does its work`)]
   return transfers.suggest(part)
@@ -32,7 +55,7 @@ const quote = (text: string): string => (/^[\w./:@+-]+$/.test(text) ? text : JSO
 
 function formatEntry({ name, comment }: Suggestion): readonly string[] {
   const line = `    - ${quote(name)}`
-  return comment === undefined ? [line] : [`    # ${comment}`, line]
+  return comment === undefined ? [line] : [...comment.split('\n').map((text) => `    # ${text}`), line]
 }
 
 /**
@@ -43,7 +66,7 @@ export function formatBlock(open: readonly Part[], topology: Topology, transfers
   // The other parts may only show the effects of that step's absence.
   if (open.some(({ missingStep }) => missingStep !== undefined)) return ''
   const { accept: { parts, tables } = nothingAccepted } = topology
-  const suggested = open.flatMap((part) => suggest(part, transfers))
+  const suggested = open.flatMap((part) => suggest(part, topology, transfers))
   function formatList([list, present]: [string, readonly string[]]): readonly string[] {
     const kept = present.filter((name) => !suggested.some(({ replaces }) => replaces?.(list, name)))
     const added = suggested.filter((entry) => entry.list === list && !kept.includes(entry.name))

@@ -21,6 +21,7 @@ import { formatList } from '#schema/values.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
+import { findProducers, findVerifyingSteps, hasSucceededIn, isIdleWorker, rivalsOf } from './worker-proof.ts'
 
 interface Takeover {
   readonly record: DrillRecord
@@ -33,7 +34,13 @@ interface Takeover {
   readonly served: Span
 }
 
-type Period = Pick<Takeover, 'disturbedMs' | 'served'>
+interface Period {
+  readonly disturbedMs: number
+  /** The time from the takeover until the original may return. */
+  readonly replaced: Span
+  /** The part of that time in which the successor's traffic and log are its own work. */
+  readonly served: Span
+}
 
 /** The last part of `served`. It is long enough that an event which recurred at these times must occur in it. */
 function latestIn(served: Span, timesMs: readonly number[]): Span {
@@ -98,51 +105,15 @@ function findNewLine({ record, original, standby, disturbedMs, served }: Takeove
   )
 }
 
-/**
- * Whether the standby began one of the original's recurring calls with the move. A worker that gets no jobs still
- * polls, so neither its earlier calls count, nor those to a store or to an app that may hand out jobs.
- */
-function hasTakenOverCall(takeover: Takeover): boolean {
-  const { map, original, standby } = takeover
-  const earlierPorts = recurringCallsOf(standby, takeover).map(({ port }) => port)
-  const mayHaveJobs = (name: string): boolean => map.isStore(name) || map.reachable.includes(name)
-  return recurringCallsOf(original, takeover).some(
-    ({ port, callee }) => !mayHaveJobs(callee) && !earlierPorts.includes(port),
-  )
-}
-
-function hasTakenOverLine(takeover: Takeover): boolean {
-  const inStandby = searchIn([takeover.standby])
-  return recurringLinesOf(takeover).some((kind) => inStandby(kind).every(([atMs]) => atMs >= takeover.disturbedMs))
-}
-
-/**
- * The workload's `effect` shows that jobs are done, but not which of several workers does them. A log line shows that a
- * worker has taken over, but not that jobs are done, because it may be a heartbeat.
- */
-function findLackOfProof(takeover: Takeover): string | undefined {
-  const { record, map, original, standby } = takeover
-  const active = map.unreachable
-    .filter((service) => recurringCallsOf(service, takeover).length > 0)
-    .map(({ name }) => name)
-  if (!active.includes(original.name) || map.reachable.includes(standby.name) || hasTakenOverCall(takeover))
-    return undefined
-  const problem = `${standby.name} runs, but may only be polling`
-  if (record.stack.effect === undefined) return `${problem}; to see its jobs done, add an "effect" to the workload`
-  const own = [original, standby].flatMap(({ name }) => map.peersOf(name))
-  const others = active.filter((name) => !own.includes(name))
-  if (others.length === 0 || hasTakenOverLine(takeover)) return undefined
-  return `${problem}, while ${formatList(others, 'disjunction')} produces the effect`
-}
-
 /** A service in one of the user's own regions replaces the lost one for as long as the fault lasts. */
 function findPeriodOfFault(holder: string, { faults, originNs }: DrillRecord): Period | undefined {
   const fault = faults.find((candidate) => isMainFault(candidate) && hasTarget(candidate, holder))
   if (fault === undefined) return undefined
   const endNs = fault.endedNs ?? fault.healBeganNs ?? fault.healedNs
   const toMs = endNs === null ? Infinity : sinceMs(originNs, endNs)
-  const served = { fromMs: sinceMs(originNs, fault.lastNs) + intervalMs, toMs }
-  return { disturbedMs: sinceMs(originNs, fault.firstNs), served }
+  const replaced = { fromMs: sinceMs(originNs, fault.lastNs), toMs }
+  const served = { fromMs: replaced.fromMs + intervalMs, toMs }
+  return { disturbedMs: sinceMs(originNs, fault.firstNs), replaced, served }
 }
 
 /** A standby replaces its original from the first move until the next. */
@@ -154,33 +125,83 @@ function findPeriodOfMove({ steps, originNs, evidence }: DrillRecord): Period | 
   const lookups = evidence.paths?.paths.flatMap(({ byKey }) => Object.values(byKey)) ?? []
   const endNs = next && (lookups.some(({ count }) => count === 0) ? steps[steps.indexOf(next) - 1]!.toNs : next.fromNs)
   const toMs = endNs === undefined ? Infinity : sinceMs(originNs, endNs)
-  return { disturbedMs: sinceMs(originNs, first.fromNs), served: { fromMs: sinceMs(originNs, move.toNs), toMs } }
+  const fromMs = sinceMs(originNs, move.toNs)
+  const replaced = { fromMs, toMs: next === undefined ? Infinity : sinceMs(originNs, next.fromNs) }
+  return { disturbedMs: sinceMs(originNs, first.fromNs), replaced, served: { fromMs, toMs } }
 }
 
 export const aliasHint = 'give both the same network alias'
 
+/** Why a service is verified, or why it is not. */
+export interface WorkFinding {
+  readonly isVerified: boolean
+  readonly evidence: string
+  /** Set if nothing speaks against a worker, so that a step could verify it. */
+  readonly lacksProof?: true
+}
+
+const doubt = (evidence: string): WorkFinding => ({ isVerified: false, evidence })
+const proof = (evidence: string): WorkFinding => ({ isVerified: true, evidence })
+
+/** Whether a write from after the takeover had its effect. Other rules judge whether all of them had. */
+function hasSeenEffect({ record: { operations, evidence, originNs }, served }: Takeover): boolean {
+  const byKey = evidence.effects?.byKey ?? {}
+  return operations.some(({ key, doneNs }) => byKey[key]?.count && isWithin(sinceMs(originNs, doneNs), served))
+}
+
+/** Explains why the workload's `effect` does not verify the successor. It shows that jobs are done, but not by whom. */
+function findDoubtAboutEffect(takeover: Takeover): string | undefined {
+  const { record, map, original, standby } = takeover
+  if (record.stack.effect === undefined) return 'the workload has no "effect"'
+  const calleesOf = (service: ObservedService) => recurringCallsOf(service, takeover).map(({ callee }) => callee)
+  const producers = findProducers(map, map.unreachable, calleesOf)
+  if (!producers.includes(original.name)) return `${original.name} fetched no jobs that could produce the effect`
+  const rivals = rivalsOf([original.name, standby.name], producers, map)
+  if (rivals.length > 0) return `${formatList(rivals, 'disjunction')} may produce the effect`
+  return hasSeenEffect(takeover) ? undefined : 'no new write had its effect'
+}
+
+function findProof(item: StateItem, takeover: Takeover, replaced: Span): WorkFinding {
+  const { record, standby } = takeover
+  const steps = findVerifyingSteps(record.runbook, [item.service, item.holder, standby.name])
+  if (steps.some((leaf) => hasSucceededIn(replaced, leaf, record))) return proof(`a step verified ${standby.name}`)
+  const ofEffect = findDoubtAboutEffect(takeover)
+  if (ofEffect === undefined) return proof(`${standby.name} produces the effect`)
+  const ofSteps = steps.length === 0 ? 'no step verifies it' : 'its step did not succeed after it had taken over'
+  return { ...doubt(`${standby.name} runs, but may do no work: ${ofSteps}, and ${ofEffect}`), lacksProof: true }
+}
+
 /**
- * Explains why a running successor may not do the work of the original. Requests verify a service that they reach, but
- * only its own activity or its results verify a worker.
+ * Decides whether a running successor does the work of the original. Requests verify a service that they reach. The
+ * activity of a worker can only raise a doubt, and its proof is the workload's effect or a step.
  */
-export function findDoubtAboutWork(item: StateItem, record: DrillRecord): string | undefined {
+export function examineWork(item: StateItem, record: DrillRecord): WorkFinding {
   const { holder, successor, hasOtherSettings } = item
   const { services, traffic = [] } = record.evidence
-  const { standbyServices } = record.runbook.topology
+  const { topology } = record.runbook
+  const { standbyServices } = topology
+  const withoutSymptom = proof(`${successor} runs without a new symptom`)
   // The rule `service-recovery` judges a service that resumes its own work.
-  if (holder === successor || (standbyServices !== undefined && standbyServices[holder] !== successor)) return undefined
+  if (holder === successor || (standbyServices !== undefined && standbyServices[holder] !== successor))
+    return withoutSymptom
   const [original, standby] = [holder, successor].map((name) => services?.services.find((other) => other.name === name))
-  if (original === undefined || standby === undefined) return 'its activity was not recorded'
+  if (original === undefined || standby === undefined) return doubt('its activity was not recorded')
   const map = new DependencyMap(services!.services, traffic)
   const isWorker = map.unreachable.includes(original)
   if (isWorker && hasOtherSettings)
-    return `${successor} runs its program, but with other settings; if any service does its work, ${aliasHint}`
+    return doubt(`${successor} runs its program, but with other settings; if any service does its work, ${aliasHint}`)
   const period = standbyServices ? findPeriodOfMove(record) : findPeriodOfFault(holder, record)
-  if (period === undefined) return isWorker ? 'it stopped outside a fault, so its work was not compared' : undefined
+  if (period === undefined)
+    return isWorker ? doubt('it stopped outside a fault, so its work was not compared') : withoutSymptom
   const served = { ...period.served, toMs: Math.min(period.served.toMs, services!.observed.toMs) }
   const takeover = { record, map, original, standby, disturbedMs: period.disturbedMs, served }
   // Only a standby lacks a healthy period, with which the rule `service-recovery` would compare its lines.
   const ofLines = standbyServices ? [findNewLine] : []
-  const checks = isWorker ? [findMissingCalls, findMissingLine, ...ofLines, findLackOfProof] : ofLines
-  return checks.map((check) => check(takeover)).find(Boolean)
+  const checks = isWorker ? [findMissingCalls, findMissingLine, ...ofLines] : ofLines
+  const symptom = checks.map((check) => check(takeover)).find(Boolean)
+  if (symptom !== undefined) return doubt(symptom)
+  const isActive = recurringCallsOf(original, takeover).length > 0
+  const needsProof =
+    isWorker && !map.reachable.includes(standby.name) && (isActive || isIdleWorker(holder, map, topology))
+  return needsProof ? findProof(item, takeover, period.replaced) : withoutSymptom
 }
