@@ -107,18 +107,49 @@ const gtidWait = '/*M! MASTER_GTID_WAIT */ /*!80023 WAIT_FOR_EXECUTED_GTID_SET *
 const selectDiverged = "SELECT 0 /*M! OR @@gtid_binlog_state LIKE CONCAT('%-', @@server_id, '-%') */"
 
 /**
- * The lines that dump the app's databases. A new server creates its own accounts, and restoring the system tables would
- * overwrite the accounts that its health check uses.
+ * The lines that print a dump of the app's databases. Restoring the system tables would overwrite the accounts that a new
+ * server's health check uses.
  */
-const dumpTo = (login: Login, file: string): readonly string[] => [
-  ...defineClient(login),
+const dumpDatabases = (login: Login): readonly string[] => [
   ...chooseProgram('dump', 'mariadb-dump', 'mysqldump'),
   "sql --connect-timeout=5 -Ne 'SHOW DATABASES' |",
   `  grep -vxE 'mysql|sys|(information|performance)_schema|${loadedMarker}' |`,
   String.raw`  tr '\n' '\0' | xargs -0 $dump ${loginOptions(login)} ` + '\\',
   '  --loose-set-gtid-purged=OFF --single-transaction --routines --events --hex-blob \\',
-  `  --add-drop-database --databases >${shellQuote(file)}`,
+  '  --add-drop-database --databases',
 ]
+
+/**
+ * Begins each line of a dump that restores an account or a grant. They are comments, because they need a pass of their
+ * own that tolerates errors: a server keeps the grants on a dropped table, but refuses to make them again.
+ */
+const accountPrefix = '-- Account: '
+
+/**
+ * The lines that print the accounts, roles and grants, except those that an installation creates for itself. A role of
+ * MariaDB has no host, and is granted to its creator. A role of MySQL is a locked account, which others may refer to.
+ */
+const dumpAccounts: readonly string[] = [
+  `own='healthcheck|debian-sys-maint|${account.user}|(mysql|mariadb)[.].*'`,
+  `accounts="FROM mysql.user WHERE host <> @@hostname AND user NOT RLIKE '^($own)\\$'"`,
+  `roles="$accounts AND host = '' AND user <> 'PUBLIC'"`,
+  `name="QUOTE(user), IF(host = '', '', CONCAT('@', QUOTE(host)))"`,
+  "sql --connect-timeout=5 -e 'DO 1'",
+  '{',
+  `  sql -Nre "SELECT CONCAT('CREATE ROLE IF NOT EXISTS ', $name) $roles"`,
+  `  sql -Nre "SELECT 'SET @a = 0 /*!80017 , print_identified_with_as_hex = 1 */;';`,
+  `    SELECT CONCAT('SHOW CREATE USER ', $name, ';') $accounts AND host <> ''`,
+  '      /*!80017 ORDER BY account_locked DESC */;',
+  `    SELECT CONCAT('SHOW GRANTS FOR ', $name, ';') $accounts" | sql -Nr --force`,
+  `  sql -Nre "/*M! SELECT CONCAT('REVOKE ', $name, ' FROM CURRENT_USER') $roles`,
+  '    AND user NOT IN (SELECT role FROM mysql.roles_mapping',
+  `      WHERE CONCAT(user, '@', host) = CURRENT_USER()) */ /*!80017 DO 0 */"`,
+  String.raw`} | sed -E 's/^CREATE USER (.*)/CREATE USER IF NOT EXISTS \1; ALTER USER \1/' |`,
+  `  sed 's/.*/${accountPrefix}&;/'`,
+]
+
+/** Redirects the output of the last of these lines. */
+const withOutput = (lines: readonly string[], redirection: string): string => `${lines.join('\n')} ${redirection}`
 
 export const replication: Replication = {
   findObstacle(description) {
@@ -163,7 +194,12 @@ export const replication: Replication = {
       await administer(source, dropMarker)
     },
     script: (login, file) =>
-      scriptOf(...dumpTo(login, file), `echo 'CREATE DATABASE IF NOT EXISTS ${loadedMarker};' >>${shellQuote(file)}`),
+      scriptOf(
+        ...defineClient(login),
+        withOutput(dumpAccounts, `>${shellQuote(file)}`),
+        withOutput(dumpDatabases(login), `>>${shellQuote(file)}`),
+        `echo 'CREATE DATABASE IF NOT EXISTS ${loadedMarker};' >>${shellQuote(file)}`,
+      ),
     restoration: (login, file) =>
       commandOf(
         [
@@ -172,6 +208,8 @@ export const replication: Replication = {
           ...failUnless(`tail "$dump" | grep -q '^-- Dump completed'`, 'The dump is incomplete'),
           ...waitForServer("sql -e 'DO 1' 2>/dev/null"),
           `sql ${withAutocommit} <"$dump"`,
+          '# Restore the accounts. A grant fails if its table no longer exists.',
+          `sed -n 's/^${accountPrefix}//p' "$dump" | sql --force || :`,
         ],
         'The dump is loaded',
       ),
@@ -287,5 +325,5 @@ export const replication: Replication = {
       ],
       'The server is the primary',
     ),
-  salvage: (login, file) => scriptOf(...dumpTo(login, file)),
+  salvage: (login, file) => scriptOf(...defineClient(login), withOutput(dumpDatabases(login), `>${shellQuote(file)}`)),
 }
