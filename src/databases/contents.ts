@@ -42,6 +42,8 @@ export interface Definition {
   readonly name: string
   /** The ID of the table to which it belongs. */
   readonly tableId?: string | undefined
+  /** The ID of another definition, whose absence already explains that of this one. */
+  readonly parentId?: string
 }
 
 export interface Contents {

@@ -18,6 +18,8 @@ const isAppTable = `(${isAppSchema('table_schema')}
 const foreignEngines = /^(MRG_MyISAM|FEDERATED)$/i
 /** Docker's default name for a container. An installation creates accounts for the name of its host. */
 const containerName = /^[\da-f]{12}$/
+/** Matches the host of an account unless it is an address, a pattern or `localhost`. */
+const hostName = /^(?!localhost$)(?![\d.]+$)[^:%_/]+$/
 
 /** Both are whole seconds, so a job that ran in the second in which a manifest began counts as later. */
 const readTime = (contents: Contents): Query =>
@@ -138,26 +140,33 @@ class Catalog {
         execute_at, interval_value, interval_field, starts, ends, on_completion, event_comment
       FROM information_schema.events WHERE ${isAppSchema('event_schema')}`
     return queryOf(text, ([schema = '', event = '', body = '', status = '', readOnly = '', ...settings]) => {
-      this.#contents.define(this.#describe('event', schema, event), [...settings, withoutComments(body)].join())
+      const definition = this.#describe('event', schema, event)
+      this.#contents.define(definition, [...settings, withoutComments(body)].join())
       // A replica disables each event that it receives, and a promotion does not enable it.
       const isHeldByReplica = status.includes('SIDE_DISABLED') && readOnly !== '0' && readOnly !== 'OFF'
       const state = isHeldByReplica ? null : String(status === 'ENABLED')
-      this.#contents.define(this.#describe('status of the event', schema, event), state)
+      this.#contents.define({ ...this.#describe('status of the event', schema, event), parentId: definition.id }, state)
     })
   }
 
   #accounts(): Query {
-    const text = `SELECT user, host, @@hostname /*M! , is_role */ FROM mysql.user WHERE user <> '${account.user}'`
-    return queryOf(text, ([user = '', host = '', hostname = '', isRole]) => {
+    const text = `SELECT user, host, @@hostname, @@skip_name_resolve /*M! , is_role */ FROM mysql.user
+      WHERE user <> '${account.user}'`
+    return queryOf(text, ([user = '', host = '', hostname = '', skipsNames, isRole]) => {
       const quoted = isRole === 'Y' ? quoteName(user) : `${quoteName(user)}@${quoteName(host)}`
       const subject = isRole === 'Y' ? `role ${user}` : `account ${user}@${host}`
+      const own = { id: subject, label: subject, name: user }
+      const grants = { id: `grants ${subject}`, label: `grants to the ${subject}`, name: user, parentId: own.id }
+      const show = (statement: string, definition: Definition): void =>
+        this.#addDetail(statement, ([line = '']) => this.#contents.define(definition, normalizeAccount(line)))
       const isLocal = host === hostname.toLowerCase() || containerName.test(host)
-      const show = (statement: string, label: string): void =>
-        this.#addDetail(statement, ([line = '']) =>
-          this.#contents.define({ id: label, label, name: user }, isLocal ? null : normalizeAccount(line)),
-        )
-      if (isRole !== 'Y') show(`SHOW CREATE USER ${quoted}`, subject)
-      show(`SHOW GRANTS FOR ${quoted}`, `grants to the ${subject}`)
+      if (isLocal) for (const definition of [own, grants]) this.#contents.define(definition, null)
+      else this.#contents.define(own, '')
+      // A server that resolves no names does not load the accounts for them, and cannot show them.
+      const isInert = skipsNames === '1' && hostName.test(host)
+      if (isLocal || isInert) return
+      if (isRole !== 'Y') show(`SHOW CREATE USER ${quoted}`, own)
+      show(`SHOW GRANTS FOR ${quoted}`, grants)
     })
   }
 

@@ -74,7 +74,9 @@ export class Session {
     const { url } = this.#server
     const script = scriptOf(
       ...defineClient(loginOf(url, this.#host)),
-      String.raw`printf '%s;\n' "$@" | sql --default-character-set=utf8mb4 ${clientOptions}`,
+      // Newer clients of MariaDB print the failed statement before the error.
+      '$client --help | grep -q print-query-on-error && quiet=--skip-print-query-on-error',
+      String.raw`printf '%s;\n' "$@" | sql $quiet --default-character-set=utf8mb4 ${clientOptions}`,
     )
     return {
       argv: ['sh', '-c', script, 'sh', settings, ...statements],

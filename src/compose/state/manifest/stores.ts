@@ -67,9 +67,11 @@ function findChange(before?: DefinitionDigest, after?: DefinitionDigest): Change
 
 function compareDefinitions(before: StoreManifest, after: StoreManifest): readonly ChangedDefinition[] {
   const changed: ChangedDefinition[] = []
-  function report({ label, name, tableId }: Definition, change: ChangedDefinition['change']): void {
+  function report({ label, name, tableId, parentId }: Definition, change: ChangedDefinition['change']): void {
     const isTableMissing = tableId !== undefined && !(before.tables.has(tableId) && after.tables.has(tableId))
-    if (!isTableMissing) changed.push({ label, name, change })
+    const isParentMissing =
+      parentId !== undefined && !(before.definitions.has(parentId) && after.definitions.has(parentId))
+    if (!isTableMissing && !isParentMissing) changed.push({ label, name, change })
   }
   for (const [id, definition] of new Map([...after.definitions, ...before.definitions])) {
     const change = findChange(before.definitions.get(id), after.definitions.get(id))
