@@ -88,10 +88,13 @@ const fault = faultFields.transform((fields): RecordedFault => {
 })
 
 const pathLookup = z.object({ count: natural, isFailing: z.boolean().optional() })
+const sending = z.object({ area: text, sentNs: monotonic, doneNs: monotonic })
+export type Sending = z.infer<typeof sending>
 const pathEvidence = z.object({
   paths: z.array(z.object({ name: text, byKey: z.record(text, pathLookup) })),
-  updates: z.array(z.object({ text, area: text, outcome: text, sentNs: monotonic, doneNs: monotonic })),
+  updates: z.array(sending.extend({ text, outcome: text, item: sending.extend({ key: text }).optional() })),
   storedUpdates: z.array(text).optional(),
+  missingItems: z.array(text).optional(),
   doubt: text.nullable(),
 })
 const stateItem = z.object({ newFiles: z.object({ receivedMs: z.number() }).optional() })

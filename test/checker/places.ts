@@ -1,5 +1,5 @@
 // Finds the lost updates, and the writes that the primary has but another place has lost.
-import { type Ack, type DrillFiles, nanoseconds, type Op, toOp } from './files.ts'
+import { type Ack, type DrillFiles, nanoseconds, type Op, type Sending, toOp } from './files.ts'
 
 /** Returns a test of whether an operation is a read that got an error status for a key that keeps failing. */
 export function isReadOfFailingKey({ record }: DrillFiles): (op: Op) => boolean {
@@ -13,14 +13,22 @@ export function isOnlyStale({ finalReads, reportedLost }: DrillFiles, key: strin
   return reportedLost?.has(key) === false && finalReads.tables?.after.some(({ rows }) => key in rows) === true
 }
 
-function ackedUpdates({ record }: DrillFiles): readonly Ack[] {
+function toAck({ record }: DrillFiles, key: string, { area, sentNs, doneNs }: Sending): Ack {
   const origin = BigInt(record.originNs)
-  const acked = record.evidence?.paths?.updates.filter(({ outcome }) => outcome === 'ok') ?? []
-  return acked.map(({ text, area, sentNs, doneNs }) => {
-    const write = { kind: 'write', outcome: 'ok', area, key: text, seq: 0, id: null, node: null, epoch: null } as const
-    const op = toOp({ ...write, intendedNs: sentNs, startedNs: sentNs, sentNs, doneNs }, origin)
-    return { ...op, sent: nanoseconds(sentNs, origin) }
-  })
+  const write = { kind: 'write', outcome: 'ok', area, key, seq: 0, id: null, node: null, epoch: null } as const
+  const op = toOp({ ...write, intendedNs: sentNs, startedNs: sentNs, sentNs, doneNs }, origin)
+  return { ...op, sent: nanoseconds(sentNs, origin) }
+}
+
+/** The acked updates of the items that exist, and the writes that created the other updated items. */
+function ackedUpdates(files: DrillFiles): Record<'updates' | 'lostItems', readonly Ack[]> {
+  const { updates = [], missingItems, doubt } = files.record.evidence?.paths ?? {}
+  const gone = new Set<string | undefined>(doubt === null ? missingItems : [])
+  const acked = updates.filter(({ outcome }) => outcome === 'ok')
+  return {
+    updates: acked.filter(({ item }) => !gone.has(item?.key)).map((update) => toAck(files, update.text, update)),
+    lostItems: acked.flatMap(({ item }) => (item && gone.has(item.key) ? toAck(files, item.key, item) : [])),
+  }
 }
 
 function isLackedSomewhere({ record: { evidence }, finalReads }: DrillFiles, { key, sent }: Ack): boolean {
@@ -42,11 +50,12 @@ function isLackedSomewhere({ record: { evidence }, finalReads }: DrillFiles, { k
  */
 export function lostElsewhere(files: DrillFiles, stored: readonly Ack[]): readonly Ack[] {
   const { paths = [], storedUpdates, doubt } = files.record.evidence?.paths ?? {}
-  const updates = ackedUpdates(files)
+  const { updates, lostItems } = ackedUpdates(files)
   const isUnstored = (ack: Ack): boolean => updates.includes(ack) && storedUpdates?.includes(ack.key) === false
   const keepsFailing = ({ key }: Ack): boolean => paths.some(({ byKey }) => byKey[key]?.isFailing)
   const isReported = (ack: Ack): boolean => files.reportedLost?.has(ack.key) === true && isLackedSomewhere(files, ack)
-  return [...stored, ...updates].filter(
+  const others = [...stored, ...updates].filter(
     (ack) => (doubt === null && (isUnstored(ack) || keepsFailing(ack))) || isReported(ack),
   )
+  return [...others, ...lostItems]
 }

@@ -58,6 +58,15 @@ export class PathLog {
     await this.#items.read(this.path, visits).catch(() => [])
   }
 
+  /** Returns the versions whose items the path does not show, without recording a lookup. An error proves no absence. */
+  async findAbsentItems(versions: readonly ItemVersion[]): Promise<readonly ItemVersion[]> {
+    if (versions.length === 0) return []
+    const items = versions.map(({ key, id }) => ({ key, id }))
+    const results = await this.#items.read(this.path, items).catch(() => [])
+    if (!Array.isArray(results)) return []
+    return versions.filter((_version, index) => results[index] === 'absent' || results[index] === 'failing')
+  }
+
   /** Stops at the first failure. Returns the versions that were not looked up. */
   async lookUp(wanted: readonly ItemVersion[], signal: AbortSignal): Promise<readonly ItemVersion[]> {
     const versions = wanted.filter((version) => !this.isAbandoned(version))

@@ -108,7 +108,27 @@ test('an update that the database has lost is not among the stored ones', async 
   const lost = evidence.updates.map(({ text }) => text).filter((text) => !evidence.storedUpdates!.includes(text))
   assert.ok(lost.length >= 4)
   assert.deepEqual(listMissing(evidence), lost)
+  assert.deepEqual(evidence.missingItems, [])
 })
+
+for (const hasTables of [true, false])
+  test(`the items that a fault has lost are found ${hasTables ? 'in the tables' : 'on the path'}, and not awaited`, async (context) => {
+    const app = new CachingApp()
+    app.rows.set('note', 'note')
+    app.isCacheUp = () => false
+    if (!hasTables) app.tables = () => ({ notes: [] })
+    const write = app.write.bind(app)
+    const lostKeys: string[] = []
+    app.write = (version) => {
+      if (version.update === undefined && seconds() > 2 && seconds() < fault.fromS) lostKeys.push(version.key)
+      return lostKeys.includes(version.key) ? 200 : write(version)
+    }
+    const { updates, missingItems } = await drill(context, app, { rpo: 10_000 })
+    const updatedKeys = updates.map(({ item }) => item!.key).filter((key) => lostKeys.includes(key))
+    assert.ok(updatedKeys.length > 0)
+    assert.deepEqual(missingItems, updatedKeys)
+    assert.ok(seconds() < loadEndS + 5)
+  })
 
 test('the lag of a cache without invalidations is measured before the load', async (context) => {
   const app = new CachingApp()

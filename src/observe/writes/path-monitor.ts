@@ -105,7 +105,8 @@ export class PathMonitor implements Disposable, Observation {
     const missed = new Set(operations.flatMap(({ stale, key }) => (stale && hasTables && !effect?.isRead ? key : [])))
     const sweep = this.#sweepOf((log, { version }) => log.lookupOf(version)?.count === 0 || missed.has(version.key))
     const doubt = await sweep.run(note)
-    return { ...this.#evidence(this.#doubt ?? doubt), storedUpdates: sweep.storedUpdates }
+    const { storedUpdates, missingItems } = sweep
+    return { ...this.#evidence(this.#doubt ?? doubt), storedUpdates, missingItems }
   }
 
   [Symbol.dispose](): void {
@@ -161,8 +162,12 @@ export class PathMonitor implements Disposable, Observation {
     if (oldest !== undefined) await log.lookUp([oldest, ...others].slice(0, polledUpdates), this.#source.signal)
   }
 
+  #precedesFault(sentNs: string): boolean {
+    return BigInt(sentNs) < (this.#lastFaultNs ?? 0n)
+  }
+
   #expect(version: ItemVersion, sentNs: string): Expected {
-    return { version, sentNs: BigInt(sentNs), precedesFault: BigInt(sentNs) < (this.#lastFaultNs ?? 0n) }
+    return { version, sentNs: BigInt(sentNs), precedesFault: this.#precedesFault(sentNs) }
   }
 
   #writes(): readonly Expected[] {
@@ -170,9 +175,10 @@ export class PathMonitor implements Disposable, Observation {
   }
 
   #updates(): readonly Expected[] {
-    return [...(this.#updater?.attempts ?? [])].flatMap(([version, { outcome, sentNs }]) =>
-      outcome === 'ok' ? this.#expect(version, sentNs) : [],
-    )
+    return [...(this.#updater?.attempts ?? [])].flatMap(([version, { outcome, sentNs, item }]) => {
+      if (outcome !== 'ok') return []
+      return { ...this.#expect(version, sentNs), itemPrecedesFault: this.#precedesFault(item?.sentNs ?? sentNs) }
+    })
   }
 
   /**

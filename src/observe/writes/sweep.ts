@@ -19,6 +19,8 @@ export interface Expected {
   readonly version: ItemVersion
   readonly sentNs: bigint
   readonly precedesFault: boolean
+  /** Set for an update: whether its item was created before the fault. */
+  readonly itemPrecedesFault?: boolean
 }
 
 interface PathWork {
@@ -40,6 +42,8 @@ export class Sweep {
   readonly #due: Map<PathLog, readonly ItemVersion[]>
   /** The keys and the texts that a table keeps. */
   #stored: ReadonlySet<string> | undefined
+  /** The keys of the updated items that are gone. */
+  missingItems: readonly string[] = []
 
   constructor(source: WriteSource, plan: SweepPlan) {
     this.#source = source
@@ -93,6 +97,7 @@ export class Sweep {
     for (const [log, due] of this.#due) this.#due.set(log, await log.lookUp(due, this.#source.signal))
     const isAnyMissing = work.some(({ log, expected }) => expected.some(({ version }) => !log.has(version)))
     if (isAnyMissing || updates.length > 0) await this.#searchTables()
+    this.missingItems = (await this.#findMissingItems()).map(({ key }) => key)
     let remaining = this.#awaited(updates.filter((update) => this.#isInNoTable(update))).length
     for (const { log, expected } of work) {
       const unread = this.#due.get(log)!
@@ -108,12 +113,31 @@ export class Sweep {
     return remaining
   }
 
+  /**
+   * An app may acknowledge the update of an item that no longer exists. An update may also replace the item's key, so
+   * the item is gone only if both texts are. If the tables do not keep those, the path `read` decides.
+   */
+  async #findMissingItems(): Promise<readonly ItemVersion[]> {
+    const { work, writes, updates } = this.#plan
+    const unstored = updates
+      .map(({ version }) => version)
+      .filter((version) => !this.#stored?.has(version.key) && !this.#stored?.has(textOf(version)))
+    if (this.#areKept(writes) && this.#areKept(updates)) return unstored
+    const logs = work.map(({ log }) => log)
+    const isUnseen = (version: ItemVersion): boolean =>
+      logs.every((log) => !log.path.showsUpdates || log.lookupOf(version)?.count === 0)
+    return logs.find(({ path }) => path.name === 'read')?.findAbsentItems(unstored.filter(isUnseen)) ?? []
+  }
+
   /** Leaves out the writes that the fault has lost, if the plan has an RPO for that. */
   #awaited(writes: readonly Expected[], log?: PathLog): readonly ItemVersion[] {
     const mayLoseWrites = (this.#source.load.runbook.objectives.rpo ?? 0) > 0
     const isGone = (write: Expected): boolean =>
       this.#isInNoTable(write) || log?.lookupOf(write.version)?.isFailing === true
-    const isForfeit = (write: Expected): boolean => mayLoseWrites && write.precedesFault && isGone(write)
+    const hasLostItem = ({ version, itemPrecedesFault }: Expected): boolean =>
+      itemPrecedesFault === true && this.missingItems.includes(version.key)
+    const isForfeit = (write: Expected): boolean =>
+      mayLoseWrites && ((write.precedesFault && isGone(write)) || hasLostItem(write))
     // The comparison of the tables waits for the rows of new items.
     const lacksRows = (write: Expected): boolean =>
       log?.path.name === 'read' && write.version.update === undefined && this.#isInNoTable(write)

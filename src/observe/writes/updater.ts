@@ -1,7 +1,7 @@
 // Updates items that a user has read, at a steady pace throughout a drill. Each item is updated only once, because a
 // second update would repair a cache that has missed the first.
 import type { WrittenKey } from '#schema/load/driver.ts'
-import type { ItemVersion, SentUpdate } from '#schema/load/read-paths.ts'
+import type { ItemVersion, ItemWriteReply, Sending, SentUpdate } from '#schema/load/read-paths.ts'
 import { formatKey, newKeyPrefix } from '#util/keys.ts'
 import { pollUntil } from '#util/wait.ts'
 import type { WorldClock } from '../world-clock.ts'
@@ -29,10 +29,11 @@ export class Updater {
   readonly #logs: readonly PathLog[]
   readonly #clock: WorldClock
   readonly #stock: StockedItem[] = []
+  /** By key, the write that created each item. */
+  readonly #creations = new Map<string, SentUpdate['item']>()
   /** The item that is being read. That read could put its old value back into a cache after its update. */
   #visited: ItemVersion | undefined
   #keyCount = 0
-  #createdCount = 0
 
   /** @param logs those of the paths that show updates */
   constructor(items: Items, logs: readonly PathLog[], clock: WorldClock) {
@@ -72,8 +73,8 @@ export class Updater {
     if (this.#stock[0]?.version === this.#visited) return
     const item = this.#stock.shift()
     if (item === undefined || (await this.#update(item.version))) return
-    if ((item.failedAt ?? this.#createdCount) === this.#createdCount)
-      this.#stock.push({ ...item, failedAt: this.#createdCount })
+    const createdCount = this.#creations.size
+    if ((item.failedAt ?? createdCount) === createdCount) this.#stock.push({ ...item, failedAt: createdCount })
   }
 
   /** Creates an item, reads it and updates it. Returns null if the app acknowledged no update. */
@@ -96,9 +97,9 @@ export class Updater {
 
   async #create(): Promise<WrittenKey | null> {
     const key = this.#nextKey()
-    const { outcome, id } = await this.#items.write({ key, id: null })
+    const { outcome, id, area, sentNs, doneNs } = await this.#send({ key, id: null })
     if (outcome !== 'ok') return null
-    this.#createdCount += 1
+    this.#creations.set(key, { key, area, sentNs, doneNs })
     return { key, id }
   }
 
@@ -107,12 +108,16 @@ export class Updater {
   }
 
   async #update(version: ItemVersion): Promise<boolean> {
+    const { id: _id, ...attempt } = await this.#send(version)
+    this.attempts.delete(version)
+    this.attempts.set(version, { ...attempt, text: version.update!, item: this.#creations.get(version.key) })
+    return attempt.outcome === 'ok'
+  }
+
+  async #send(version: ItemVersion): Promise<ItemWriteReply & Sending> {
     const { area } = this.#items
     const sentNs = `${(await this.#clock.now()).atNs}`
-    const { id: _id, ...reply } = await this.#items.write(version)
-    const doneNs = `${(await this.#clock.now()).atNs}`
-    this.attempts.delete(version)
-    this.attempts.set(version, { ...reply, text: version.update!, area, sentNs, doneNs })
-    return reply.outcome === 'ok'
+    const reply = await this.#items.write(version)
+    return { ...reply, area, sentNs, doneNs: `${(await this.#clock.now()).atNs}` }
   }
 }

@@ -43,13 +43,16 @@ const pathFailure = z.object({ status: z.int().nullable(), error: z.string() })
 export const itemsReadReply = z.union([z.array(readResult), pathFailure])
 export type ItemsReadReply = z.infer<typeof itemsReadReply>
 
+const sending = z.object({ area: areaName, sentNs: nanoseconds, doneNs: nanoseconds })
+export type Sending = z.infer<typeof sending>
+
 /** The last attempt at an update. Each item is updated only once, and so has one writer. */
 const sentUpdate = itemWriteReply.omit({ id: true }).extend({
   /** The unique text, which has the form of a key. */
   text: z.string(),
-  area: areaName,
-  sentNs: nanoseconds,
-  doneNs: nanoseconds,
+  ...sending.shape,
+  /** The acknowledged write that created the item. */
+  item: sending.extend({ key: z.string() }).optional(),
 })
 export type SentUpdate = z.infer<typeof sentUpdate>
 
@@ -73,6 +76,8 @@ export const pathEvidence = z.object({
   updates: z.array(sentUpdate).readonly(),
   /** The texts of the updates that a table has at the end. Absent if the tables do not keep such texts. */
   storedUpdates: z.array(z.string()).readonly().optional(),
+  /** The keys of the updated items that are gone at the end: neither the key nor the update's text was found. */
+  missingItems: z.array(z.string()).readonly().optional(),
   /** The reason why the lookups may not be final. */
   doubt: z.string().nullable(),
 })

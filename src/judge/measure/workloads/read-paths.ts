@@ -1,6 +1,6 @@
 // Determines which writes and updates each read path shows late, or not at all.
 import { isMainFault } from '#schema/journal/journal.ts'
-import type { PathLookups, SentUpdate } from '#schema/load/read-paths.ts'
+import type { PathLookups, Sending } from '#schema/load/read-paths.ts'
 import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import type { AckedWrite, ClientOperation } from '../history/operations.ts'
@@ -18,14 +18,13 @@ export function allowedLagMs({ withinMs, healthyLagMs }: PathLookups): number {
   return withinMs ?? healthyLagMs + policy.stableRecoveryMs
 }
 
-function toWrite({ text, area, sentNs, doneNs }: SentUpdate, originNs: bigint): AckedWrite {
+function toWrite(key: string, { area, sentNs, doneNs }: Sending, originNs: bigint): AckedWrite {
   const sentMs = sinceMs(originNs, sentNs)
   const times = { intendedMs: sentMs, sentMs, doneMs: sinceMs(originNs, doneNs) }
   return {
     area,
     kind: 'write',
-    request: 'update',
-    key: text,
+    key,
     outcome: 'ok',
     id: null,
     node: null,
@@ -34,12 +33,24 @@ function toWrite({ text, area, sentNs, doneNs }: SentUpdate, originNs: bigint): 
   }
 }
 
-/** The acknowledged updates, as writes whose keys are their unique texts. Those that no table has are `lost`. */
+/**
+ * The acknowledged updates, as writes whose keys are their unique texts. Those that no table has are `lost`. If the item
+ * itself is gone, the write that created it is lost instead, because an app may acknowledge the update of a missing item
+ * long after the fault.
+ */
 export function sortUpdates({ evidence, originNs }: DrillRecord): Record<'kept' | 'lost', readonly AckedWrite[]> {
-  const { updates = [], storedUpdates, doubt } = evidence.paths ?? {}
-  const writes = updates.filter(({ outcome }) => outcome === 'ok').map((update) => toWrite(update, originNs))
-  const isLost = ({ key }: AckedWrite): boolean => doubt === null && storedUpdates?.includes(key) === false
-  return { kept: writes.filter((write) => !isLost(write)), lost: writes.filter(isLost) }
+  const { updates = [], storedUpdates, missingItems = [], doubt } = evidence.paths ?? {}
+  const isFinal = doubt === null
+  const kept: AckedWrite[] = []
+  const lost: AckedWrite[] = []
+  for (const update of updates.filter(({ outcome }) => outcome === 'ok')) {
+    const { text, item } = update
+    const write: AckedWrite = { ...toWrite(text, update, originNs), request: 'update' }
+    if (isFinal && item !== undefined && missingItems.includes(item.key)) lost.push(toWrite(item.key, item, originNs))
+    else if (isFinal && storedUpdates?.includes(text) === false) lost.push(write)
+    else kept.push(write)
+  }
+  return { kept, lost }
 }
 
 /** The keys for which the load's `read` kept failing while other keys worked. */
