@@ -21,7 +21,7 @@ import { controlLoad } from './load-control.ts'
 import { factsOf } from '../load/dependency-roles.ts'
 import { advanceToEffect } from './effect-message.ts'
 import type { ComposeWorld } from '../health.ts'
-import { MessageGate, outgoingMessage } from './message-gate.ts'
+import { MessageGate, outgoingMessage, silence } from './message-gate.ts'
 import { internetAccessOf } from '../load/permissions.ts'
 import { withOutsideCut } from './outside-cut.ts'
 import { type ComposeTopology, hasRelay, type ManagedStore, serviceOf } from '../topology.ts'
@@ -215,11 +215,17 @@ async function pauseOnceTrapped(
 }
 
 /**
- * Closes the workers' sockets to discard the messages that were held back. The kernel would otherwise send them even
- * after the kill, which would finish those jobs. Returns the number of connections that are still open.
+ * Pauses the workers for their kill, and discards the messages that were held back. The kernel would otherwise send them
+ * even after the kill, which would finish those jobs. Returns the number of connections that are still open.
  */
-async function discardUnsent(world: ComposeWorld, workers: readonly Service[]): Promise<number> {
+export async function discardUnsent(
+  world: ComposeWorld,
+  entry: LedgerEntry,
+  workers: readonly Service[],
+): Promise<number> {
   await world.pause(workers)
+  // A worker that is stopped gracefully may still clean up.
+  if (detail.parse(entry.detail).signal === 'kill') await runInEach(world, podsOf(workers), silence(tableOf(entry)))
   const lines = await runInEach(world, podsOf(workers), 'firedrill-sockets close not dst 127.0.0.0/8')
   return countClosed(lines.join('\n')).survivors
 }
@@ -283,7 +289,7 @@ export const containerCrash: Fault<ComposeTopology> = {
     const gate = isStepped ? new MessageGate(world, entry, workers) : undefined
     const resumedNs = await buildBacklog(world, entry, workers, gate)
     const stepping = gate && (await stopBeforeEffect(world, workers, gate, step!))
-    const survivors = killsWorkers(world.topology, entry) ? await discardUnsent(world, workers) : 0
+    const survivors = killsWorkers(world.topology, entry) ? await discardUnsent(world, entry, workers) : 0
     const { lastNs } = await kill.inject(world, entry)
     await removeTable(world, entry, podsOf(workers))
     const backlog = { workers: workers.map(({ service }) => service), resumedNs: `${resumedNs}`, ...stepping }

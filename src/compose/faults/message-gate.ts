@@ -33,6 +33,15 @@ const countedShape = z.object({
   }),
 })
 
+/**
+ * Returns a command that drops every further message and every new connection, but not the resets of closed sockets.
+ * Docker kills only the first process of a paused container, and then resumes all of them. The others run until the
+ * kernel ends them, which is long enough to handle a closed socket by releasing a lock or returning a job.
+ */
+export function silence(table: string): string {
+  return `nft 'insert rule ${table} output oif != lo ct direction original tcp flags & (syn | psh) != 0 drop'`
+}
+
 function elementsOf(listing: string): readonly unknown[] {
   const { nftables } = JSON.parse(listing) as { nftables: { set?: { elem?: unknown[] } }[] }
   return nftables.flatMap(({ set }) => set?.elem ?? [])
