@@ -1,7 +1,6 @@
 // Restarts the services that use the managed database. This happens only outside the load, so it never counts as a recovery.
 import { edgesOf } from '#judge/measure/services/dependencies.ts'
-import { findAffectedServices } from '#judge/measure/services/services.ts'
-import type { ServiceRecord } from '#judge/measure/services/symptom.ts'
+import { findAffectedServices, type RecoveryRecord } from '#judge/measure/services/services.ts'
 import { appsOf, describeStack, waitLimitMs, monitoredServicesOf } from '#extensions/registry.ts'
 import type { EffectEvidence } from '#schema/load/effect.ts'
 import { trialCall } from '#schema/load/trial.ts'
@@ -81,7 +80,7 @@ function haveJobsStopped(effects: EffectEvidence | undefined): boolean {
  */
 export async function restartAffectedServices(
   context: RestartContext,
-  record: ServiceRecord,
+  record: RecoveryRecord,
   { hasReconnected }: { readonly hasReconnected?: true },
 ): Promise<readonly AppRestart[]> {
   if (context.signal.aborted) return []

@@ -27,7 +27,8 @@ export async function inspect(run: Run, conducted: LoadOutcome): Promise<Inspect
   const outcome = await inspectDataSets(run, { ...conducted, evidence: { ...conducted.evidence, restarts } })
   const compared = await compareResponses(context, run.steps.faults)
   const evidence = { ...outcome.evidence, ...compared, ...(await returnLostRegions(run)) }
-  const record = { ...run.header, ...dataSetRecordsOf(run, [], evidence)[0]! }
+  const { operations } = run.collector.loads[0]
+  const record = { ...run.header, ...dataSetRecordsOf(run, [], evidence)[0]!, operations }
   const later = isStranded(run) ? [] : await restartAffectedServices(context, record, repair)
   return { ...outcome, ...repair, evidence: { ...evidence, restarts: [...restarts, ...later] } }
 }

@@ -1,4 +1,6 @@
 // Determines whether each service of a compose stack has recovered.
+import { hasTarget } from '#schema/journal/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
 import { heldIn } from '#schema/record/connections.ts'
 import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook/runbook.ts'
 import { crashesIn, emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
@@ -11,7 +13,7 @@ import { findRepeatedLines, type RepeatedLine } from './new-lines.ts'
 import { connectionsOf } from './pools.ts'
 import { findCrashLoop, findStoppedUses, type StoppedUse } from './subjects.ts'
 import { findLostSubscriptions, type LostSubscription } from './subscriptions.ts'
-import { type Assessment, disturbanceOf, type Scene, type ServiceRecord } from './symptom.ts'
+import { type Assessment, disturbanceOf, type KillBacklog, type Scene, type ServiceRecord } from './symptom.ts'
 import { withoutCrawl } from './without-crawl.ts'
 
 /** A service with symptoms. It has the state of the worst one. */
@@ -72,12 +74,25 @@ function findAffected(scene: Scene): readonly AffectedService[] {
   })
 }
 
+export type RecoveryRecord = ServiceRecord & Pick<DrillRecord, 'operations'>
+
+function findKillBacklog({ originNs, faults, operations, evidence }: RecoveryRecord): KillBacklog {
+  const workers = faults.flatMap((fault) => fault.backlog?.workers.filter((name) => hasTarget(fault, name)) ?? [])
+  if (workers.length === 0) return { workers, jobs: [] }
+  const jobs = operations.flatMap(({ kind, key, doneNs }) => {
+    const { absentNs, foundNs } = evidence.effects?.byKey[key] ?? {}
+    if (kind !== 'write' || !absentNs || !foundNs) return []
+    return { doneMs: sinceMs(originNs, foundNs), waitedMs: sinceMs(BigInt(doneNs), absentNs) }
+  })
+  return { workers, jobs }
+}
+
 /**
  * Finds the services with symptoms. Empty if every service has recovered, or if there is no evidence or no disturbance.
  * @param isServing false if requests still failed at the end
  */
 export function findAffectedServices(
-  record: ServiceRecord,
+  record: RecoveryRecord,
   { isServing }: Pick<Scene, 'isServing'>,
 ): readonly AffectedService[] {
   const { services, traffic = [], subscribers = [], freshWorld } = withoutCrawl(record.evidence)
@@ -87,6 +102,7 @@ export function findAffectedServices(
   const dueMs = disturbed.toMs + serviceRecoveryLimitMs(record.runbook)
   const map = new DependencyMap(services.services, traffic)
   const { accept = nothingAccepted } = record.runbook.topology
+  const backlog = findKillBacklog(record)
   const asOf = (toMs: number) =>
     findAffected({
       ...services,
@@ -98,6 +114,7 @@ export function findAffectedServices(
       accept,
       subscribers,
       freshWorld,
+      backlog,
     })
 
   const affected = new Map(asOf(observed.toMs).map((service) => [service.name, service]))

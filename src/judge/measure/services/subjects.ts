@@ -1,5 +1,5 @@
 // Turns the exits of a service, and the traffic to its dependencies, into series of observations.
-import type { Span } from '#schema/nanoseconds.ts'
+import { isWithin, type Span } from '#schema/nanoseconds.ts'
 import type { ObservedService } from '#schema/record/service-recovery.ts'
 import { loadClients, type TrafficCounter } from '#schema/record/traffic.ts'
 import { policy } from '../../policy.ts'
@@ -72,6 +72,15 @@ function hasLostItsWork(name: string, stopped: readonly Edge[], scene: Scene, re
 }
 
 /**
+ * Whether a killed worker is finishing jobs that have waited for longer than its usual pause. It may do its whole
+ * backlog in one run, and need a dependency such as a lock only between two runs.
+ */
+function isCatchingUp(name: string, { backlog }: Scene, recent: Span, usualPauseMs: number): boolean {
+  if (!backlog.workers.includes(name)) return false
+  return backlog.jobs.some(({ doneMs, waitedMs }) => isWithin(doneMs, recent) && waitedMs > usualPauseMs)
+}
+
+/**
  * The uses of a dependency in a fresh world, including both ends of the load. Undefined unless the traffic of these
  * callers was counted there.
  */
@@ -105,6 +114,9 @@ function assessUse(service: ObservedService, dependency: readonly string[], scen
   // A single use may be only the handshake of a consumer that then fails to subscribe.
   if (usesIn(recent).length > (observed.toMs > dueMs ? 0 : 1)) return null
   if (hasLostItsWork(name, edges, scene, recent)) return null
+  // The worker counts as back with its first message, so that use may be in the interval before.
+  const hasReconnected = usesIn({ fromMs: disturbed.toMs - intervalMs, toMs: observed.toMs }).length > 0
+  if (hasReconnected && isCatchingUp(name, scene, recent, longestPauseMs)) return null
 
   const readUntilMs = readingsOf(edges, counter, observed).at(-1)?.endMs ?? 0
   const pauseMs = readUntilMs - Math.max(usesIn(observed).at(-1)?.endMs ?? 0, disturbed.toMs)

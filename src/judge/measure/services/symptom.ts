@@ -35,6 +35,12 @@ export function disturbanceOf({ originNs, faults, steps, evidence }: ServiceReco
   return { fromMs: Math.min(...startsMs), lastFromMs: Math.max(...startsMs), toMs: Math.max(...startsMs, ...endsMs) }
 }
 
+/** The workers that were killed with a backlog, and the jobs that were finished in that drill. */
+export interface KillBacklog {
+  readonly workers: readonly string[]
+  readonly jobs: readonly Readonly<{ doneMs: number; waitedMs: number }>[]
+}
+
 /** The evidence as of `observed.toMs`. */
 export interface Scene extends ServiceEvidence {
   readonly disturbed: Disturbance
@@ -46,6 +52,7 @@ export interface Scene extends ServiceEvidence {
   readonly accept: AcceptSettings
   readonly subscribers: readonly SubscriberList[]
   readonly freshWorld: HealthyPeriod | undefined
+  readonly backlog: KillBacklog
 }
 
 export interface Assessment {
