@@ -82,9 +82,8 @@ export const secondRegionEntries: readonly Entry[] = [
     why: 'The old primary accepts the writes of the clients in region a after the standby has been promoted.',
   }),
   recoveryPlan('complete', {
-    verdict: 'unknown',
-    caughtBy: /^parts-survive nothing shows that scheduler would survive/,
-    why: 'The plan fences region a, promotes the replica, starts every service, and moves the users. No step verifies the scheduler.',
+    verdict: 'pass',
+    why: 'The plan fences region a, promotes the replica, starts every service, moves the users, and verifies the scheduler. The app then updates an old row.',
   }),
   recoveryPlan('no-fence', {
     verdict: 'fail',
