@@ -68,8 +68,9 @@ export const secondRegionEntries: readonly Entry[] = [
     'copied',
     ['second-region.copy=[app:/data, app:/keys, app:/exports]', 'accept.parts=[app:/data/index, app:/var/log/app]'],
     {
-      verdict: 'pass',
-      why: 'Every volume is copied, except for the logs and the index, which the app rebuilds.',
+      verdict: 'unknown',
+      caughtBy: /^parts-survive nothing shows that app:\/exports would survive/,
+      why: 'Every volume is copied or accepted, but the app wrote no export, so nothing shows that one would survive.',
     },
   ),
   secondRegion('fenced', 'region-partition', ['pattern=active-passive'], {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compareFolders, namesIn } from './folders.ts'
-import { type ListedFile, type Listing, parseListing } from './list-files.ts'
+import { compareFolders, findNamesake, namesIn } from './folders.ts'
+import { digestOf, type ListedFile, type Listing, parseListing } from './list-files.ts'
+import { digestUploads } from './written-files.ts'
 
 /** Each entry is a path, optionally followed by its contents and by the kind of its database. */
 function listing(entries: readonly string[], more: Partial<Listing> = {}): Listing {
@@ -15,6 +16,7 @@ function listing(entries: readonly string[], more: Partial<Listing> = {}): Listi
     listedMs: 100,
     mounts: [],
     imagePaths: [],
+    emptyFolders: [],
     cutoffsMs: new Map(),
     ...more,
   }
@@ -85,6 +87,49 @@ test('a page names a missing file by any part of its path, without the extension
   assert.equal(folder!.missingNames.isDisjointFrom(namesIn('/data/other')), true)
 })
 
+const photo = Buffer.from('A photo')
+const multipart = { title: 'Cake', picture: { filename: 'cake.png', file: photo.toString('base64') } }
+const sent = { keys: /key\d/gi, uploads: digestUploads([{ method: 'POST', url: '/', headers: {}, multipart }]) }
+
+/** Lists the folders that a successor without files lacks, each with its number of files that hold sent data. */
+function countWritten(files: Readonly<Record<string, Partial<ListedFile>>>): string[] {
+  const entries = Object.entries(files).map(([path, file]) => [path, { bytes: 1, modifiedMs: 0, ...file }] as const)
+  const before = listing([], { files: new Map(entries), listedMs: 10_000 })
+  const folders = compareFolders({ before, after: listing([]), copiedWithinMs: 0, sent, redact: String }, [])
+  return folders.map((folder) => `${folder.path} ${folder.files!.written}`)
+}
+
+test('a file holds sent data if it has a key in its path or its contents, or equals an upload', () => {
+  const files = {
+    '/opt/archive/key1/note': {},
+    '/opt/mail/a': { keys: 1 },
+    '/opt/uploads/a': { digest: digestOf(photo) },
+    '/opt/sessions/a': { digest: digestOf(Buffer.from('Cake')) },
+  }
+  assert.deepEqual(countWritten(files), ['/opt/archive 1', '/opt/mail 1', '/opt/sessions 0', '/opt/uploads 1'])
+})
+
+test('the buffer of a current request holds no sent data, unlike a file that collects keys', () => {
+  const files = { '/tmp/buffer': { keys: 1, modifiedMs: 9900 }, '/tmp/orders': { keys: 2, modifiedMs: 9900 } }
+  assert.deepEqual(countWritten(files), ['/tmp/buffer 0', '/tmp/orders 1'])
+})
+
+test('files with sent data whose names change are one part, even in a shared folder', () => {
+  const leftovers = Object.fromEntries(['a', 'b', 'c', 'd'].map((name) => [`/tmp/upload-${name}`, { keys: 1 }]))
+  assert.deepEqual(countWritten({ ...leftovers, '/tmp/pid': {} }), ['/tmp 4', '/tmp/pid 0'])
+  assert.deepEqual(countWritten({ '/tmp/2027-01.log': { keys: 9 }, '/tmp/notes/a': { keys: 1 } }), [
+    '/tmp 1',
+    '/tmp/notes 1',
+  ])
+})
+
+test("a volume's namesake is outside all volumes, and contains none", () => {
+  const volumes = ['/uploads', '/data', '/var/uploads/inner']
+  const folders = ['/uploads', '/data/uploads', '/var/uploads', '/srv/other']
+  assert.equal(findNamesake('/uploads', folders, volumes), undefined)
+  assert.equal(findNamesake('/uploads', [...folders, '/srv/uploads'], volumes), '/srv/uploads')
+})
+
 test('a listing has paths with spaces, and files that are too large for a digest', () => {
   const lines = [
     'now 9.5',
@@ -93,13 +138,14 @@ test('a listing has paths with spaces, and files that are too large for a digest
     'file 2 5000000 ./big',
     'cutoff 1.5 ./a',
     'digest 0123 ./a/1 2.txt',
+    'keys 2 ./a/1 2.txt',
     'sqlite ./big',
     'open ./big',
   ]
   const { files, imagePaths, listedMs, cutoffsMs } = parseListing(lines.join('\n'))
   assert.deepEqual([listedMs, imagePaths, [...cutoffsMs]], [9500, ['/bin'], [['/a', 1500]]])
   assert.deepEqual(Object.fromEntries(files), {
-    '/a/1 2.txt': { modifiedMs: 1500, bytes: 12, digest: '0123' },
+    '/a/1 2.txt': { modifiedMs: 1500, bytes: 12, digest: '0123', keys: 2 },
     '/big': { modifiedMs: 2000, bytes: 5_000_000, database: 'sqlite' },
   })
 })

@@ -6,6 +6,7 @@ import type { FileCounts, StateItem } from '#schema/record/app-state.ts'
 import { isWithinPath, outermostPaths } from '#util/paths.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { Listing } from './list-files.ts'
+import { holdsSentData, type SentData } from './written-files.ts'
 
 export interface Folder extends Pick<StateItem, 'files' | 'newFiles' | 'databases' | 'examples'> {
   /** The path of the folder, or of a single file. */
@@ -21,6 +22,8 @@ export interface Comparison {
   readonly copiedWithinMs: number
   /** In a generated region, the time from the drill's origin until its latest fault, on the clock of the listings. */
   readonly undisturbed?: Span | undefined
+  /** Undefined if the successor has the same container, whose files may have changed but were not left behind. */
+  readonly sent?: SentData | undefined
   readonly redact: Redact
 }
 
@@ -34,6 +37,8 @@ const sharedFolder = /^\/(etc|home|opt|usr|(var\/)?tmp|var)?$/
  */
 const generatedName = /^\d|\d\D*\d\D*\d/
 const minNameLength = 3
+/** A folder with more entries than this that hold the workload's data gains one with each write. */
+const maxNamedEntries = 3
 
 const childOf = (folder: string, path: string): string =>
   posix.join(folder, posix.relative(folder, path).split('/')[0]!)
@@ -69,6 +74,30 @@ function findUnits(folder: string, lost: readonly string[], others: readonly str
   const inner = others.filter((path) => isWithinPath(folder, path))
   if (!sharedFolder.test(folder) && (inner.length === 0 || isOpenEnded)) return [folder]
   return [...children].flatMap(([child, paths]) => findUnits(child, paths, inner))
+}
+
+function isWritten({ before, sent }: Comparison, path: string): boolean {
+  return sent !== undefined && holdsSentData(before, path, sent)
+}
+
+/**
+ * Replaces the units with the workload's data by their folder if the next drill will have others, as with the uploads
+ * that an app leaves in /tmp. No topology could name those.
+ */
+function mergeChangingUnits(units: readonly string[], written: readonly string[]): readonly string[] {
+  const all = new Set(units)
+  function unitOf(path: string): string {
+    return all.has(path) ? path : unitOf(posix.dirname(path))
+  }
+  const byParent = Map.groupBy(new Set(written.map(unitOf)), (unit) => posix.dirname(unit))
+  byParent.delete('/')
+  for (const [parent, entries] of byParent) {
+    const generated = entries.filter((entry) => generatedName.test(posix.basename(entry)))
+    const changing = entries.length > maxNamedEntries ? entries : generated
+    for (const entry of changing) all.delete(entry)
+    if (changing.length > 0) all.add(parent)
+  }
+  return [...all]
 }
 
 function hasArrived({ before, after }: Comparison, path: string): boolean {
@@ -130,6 +159,7 @@ function describeFolder(comparison: Comparison, folder: string, paths: readonly 
     different: different.length,
     overdue: missing.filter((path) => ageMs(path) > copiedWithinMs).length,
     arrived: kept.filter((path) => hasArrived(comparison, path)).length,
+    written: lost.filter((path) => isWritten(comparison, path)).length,
     oldestLostMs: Math.round(Math.max(0, ...lost.map(ageMs))),
   }
   const names = missing.flatMap((path) => (posix.relative(folder, path) || posix.basename(path)).split('/'))
@@ -149,6 +179,17 @@ function describeFolder(comparison: Comparison, folder: string, paths: readonly 
 }
 
 /**
+ * Finds one of these folders that is outside the volumes, and has the same name as the volume at `path`. If that volume
+ * is empty, it is probably mounted at the wrong path.
+ */
+export function findNamesake(path: string, folders: readonly string[], volumes: readonly string[]): string | undefined {
+  const isOutside = (folder: string): boolean =>
+    !systemPath.test(folder) &&
+    volumes.every((volume) => !isWithinPath(volume, folder) && !isWithinPath(folder, volume))
+  return folders.find((folder) => posix.basename(folder) === posix.basename(path) && isOutside(folder))
+}
+
+/**
  * Describes each of the `declared` paths, and the other folders with files that the successor lacks. A file
  * belongs to the innermost of them.
  */
@@ -157,7 +198,9 @@ export function compareFolders(comparison: Comparison, declared: readonly string
   const findDeclared = innermostOf(declared)
   const loose = [...files.keys()].filter((path) => findDeclared(path) === undefined && !systemPath.test(path))
   const lost = loose.filter((path) => isLost(comparison, path))
-  const folders = [...declared, ...findUnits('/', lost, [...imagePaths, ...declared])].toSorted()
+  const written = lost.filter((path) => isWritten(comparison, path))
+  const units = mergeChangingUnits(findUnits('/', lost, [...imagePaths, ...declared]), written)
+  const folders = [...declared, ...units].toSorted()
   const byFolder = Map.groupBy(files.keys(), innermostOf(folders))
   return folders.map((folder) => describeFolder(comparison, folder, byFolder.get(folder) ?? []))
 }

@@ -8,15 +8,17 @@ import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { StateItem, Transfer } from '#schema/record/app-state.ts'
 import { acceptedPathsOf } from '#schema/topology/accept.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { keyPattern, keyPrefixOf } from '#util/keys.ts'
 import { isWithinPath } from '#util/paths.ts'
 import { addedVolumePrefix, otherNames, writableSourcesOf } from '../load/compose-model.ts'
 import { type Definition, reloadDefinition } from '../load/definition.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
 import { defaultPortOf } from '../load/recognize.ts'
 import type { Instance } from '../topology.ts'
-import { compareFolders, type Folder } from './folders.ts'
+import { compareFolders, findNamesake, type Folder } from './folders.ts'
 import { type Listing, listFiles } from './list-files.ts'
 import { type Mount, splitStoreMounts } from './store-mounts.ts'
+import { digestUploads, listTemplates } from './written-files.ts'
 
 /** The mounts of a container that serves the app, and its files. Neither includes the data of a store. */
 interface Storage {
@@ -165,6 +167,8 @@ async function listMounts(world: ComposeWorld, definition: Definition, instance:
   })
 }
 
+const keysOf = ({ drill }: DrillRecord): RegExp => keyPattern([keyPrefixOf(drill)])
+
 const pathsOf = (mounts: readonly Mount[]): readonly string[] => mounts.map(({ path }) => path)
 
 /** The paths of a service that the topology copies or accepts. */
@@ -206,7 +210,9 @@ export async function listHolders(world: ComposeWorld, record: DrillRecord, succ
   const serving = await findServing(world, record, succession)
   const entries = (await listOrdinaryMounts(world, definition, succession, serving)).map(async ([instance, mounts]) => {
     const hasOnlyData = isStore(instance) && mounts.length === 0
-    const listing = hasOnlyData ? undefined : await listFiles(world, instance, pathsOf(mounts))
+    const added = mounts.filter(({ place }) => place === 'container')
+    const search = isStore(instance) ? undefined : { pattern: keysOf(record), mounts: pathsOf(added) }
+    const listing = hasOnlyData ? undefined : await listFiles(world, instance, pathsOf(mounts), search)
     return [instance, { mounts, listing }] as const
   })
   return new Map(await Promise.all(entries))
@@ -292,8 +298,8 @@ function isOwner({ displaced }: Scene, { name }: Displaced, { source }: Mount): 
 }
 
 async function describeFiles(scene: Scene, service: Displaced): Promise<readonly InventoryItem[]> {
-  const { world, definition, undisturbed } = scene
-  const { listing: before, mounts, stated, successor } = service
+  const { world, definition, undisturbed, record } = scene
+  const { listing: before, mounts, stated, holder, successor } = service
   const { copies } = scene.succession
   const volumes = mounts.filter(({ place }) => place !== 'container')
   const declared = [...new Set([...pathsOf(volumes), ...stated])]
@@ -301,22 +307,29 @@ async function describeFiles(scene: Scene, service: Displaced): Promise<readonly
     ? await listFiles(world, successor, pathsOf(mounts))
     : before && { ...before, files: new Map() }
   const copiedWithinMs = copies?.withinMs ?? 0
+  const uploads = digestUploads(listTemplates(definition))
+  const sent = successor === holder ? undefined : { keys: keysOf(record), uploads }
+  const redact = (text: string): string => world.redact(text)
   const folders: readonly Folder[] =
     before && after
-      ? compareFolders({ before, after, copiedWithinMs, undisturbed, redact: (text) => world.redact(text) }, declared)
+      ? compareFolders({ before, after, copiedWithinMs, undisturbed, sent, redact }, declared)
       : declared.map((path) => ({ path, missingNames: new Set() }))
   const isServer = isKnownServer(definition, service) || service.name in definition.settings.dependencies
   const innermostFirst = volumes.toSorted((left, right) => right.path.length - left.path.length)
+  const filled = folders.filter(({ path, files }) => stated.includes(path) || files?.written)
+  const usedFolders = [...(before?.emptyFolders ?? []), ...filled.map(({ path }) => path)]
   return folders.flatMap((folder) => {
     const { path, files, databases = [] } = folder
     const mount = innermostFirst.find((volume) => isWithinPath(volume.path, path))
-    const isRemainder = !stated.includes(path) && stated.some((inner) => isWithinPath(path, inner))
-    if (isRemainder && files?.total === 0) return []
+    const isEmpty = files?.total === 0
+    const isRemainder = stated.some((inner) => inner !== path && isWithinPath(path, inner))
+    if (isRemainder && isEmpty) return []
     if (mount !== undefined && !stated.includes(path) && !isOwner(scene, service, mount)) return []
     return {
       ...itemOf(service, 'files'),
       ...folder,
       transfer: copies?.transferOf(service.name, path),
+      namesake: isEmpty && path === mount?.path ? findNamesake(path, usedFolders, pathsOf(volumes)) : undefined,
       place: mount?.place === 'volume' && before?.files.has(mount.path) ? 'file' : (mount?.place ?? 'container'),
       // All files of a database server must be from the same moment, and not only those that it has open.
       databases: isServer && databases.length > 0 ? [path] : databases,
@@ -326,11 +339,11 @@ async function describeFiles(scene: Scene, service: Displaced): Promise<readonly
 
 /** The parts in a store's mounts. Its other files may be its data, which is transferred in its own way. */
 async function describeOtherMounts(scene: Scene, store: Displaced): Promise<readonly InventoryItem[]> {
-  const { mounts, successor } = store
+  const { mounts, holder, successor } = store
   if (mounts.length === 0 || successor === undefined) return []
   const isMounted = (path: string): boolean => mounts.some((mount) => isWithinPath(mount.path, path))
   const items = await describeFiles(scene, { ...store, stated: store.stated.filter(isMounted) })
-  return items.filter(({ path }) => isMounted(path!))
+  return items.flatMap((item) => (isMounted(item.path!) ? { ...item, product: holder.product } : []))
 }
 
 /** Lists the parts of each service that has been displaced since `before`. */

@@ -44,6 +44,8 @@ const fileCounts = z.object({
    * file that both sides generate has two different times.
    */
   arrived: z.int(),
+  /** The number of missing or different files that hold a key of the workload, or equal an uploaded file. */
+  written: z.int().optional(),
   /** The age of the oldest missing or different file when the files were listed; 0 if there is none. */
   oldestLostMs: z.number(),
 })
@@ -103,6 +105,8 @@ const stateItem = z.object({
   /** Absent if the files could not be listed. */
   files: fileCounts.optional(),
   newFiles: newFiles.optional(),
+  /** For an empty volume, a folder with the same name that the app uses outside the volumes. */
+  namesake: z.string().optional(),
   /** The paths within the folder that belong to a running database. */
   databases: z.array(z.string()).readonly().optional(),
   /**
@@ -116,7 +120,7 @@ const stateItem = z.object({
   changedRows: z.int().optional(),
   /** An index, constraint, trigger or sequence of a table that no longer works, such as `index users_pkey`. */
   brokenObject: z.string().optional(),
-  /** The kind of a store, such as `redis`. */
+  /** The kind of a store, such as `redis`. It is also set for the store's other mounts. */
   product: z.string().optional(),
   /** Set for the store in which the drill looks up its writes. */
   isDatabase: z.boolean().optional(),
@@ -130,6 +134,9 @@ export type StateItem = z.infer<typeof stateItem>
 /** An item's location, in the form of the topology's `copy`, `replicate` and `accept.parts`. */
 export const locationOf = ({ service, path }: Pick<StateItem, 'service' | 'path'>): string =>
   path === undefined ? service : `${service}:${path}`
+
+/** Whether a folder had no file before the move. In a partial listing, files may only have been too old to compare. */
+export const isEmptyFolder = ({ files }: StateItem): boolean => files?.total === 0 && !files.isPartial
 
 export const isCopied = (item: StateItem): boolean => item.transfer?.method === 'copy'
 

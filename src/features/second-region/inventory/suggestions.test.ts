@@ -7,11 +7,14 @@ import { withStackFacts } from '#evidence/stack-facts.ts'
 import type { SecondRegion } from '../topology.ts'
 import { accepting, moved } from '#test/fixtures/rules/parts.ts'
 import {
+  arrived,
   carts,
   compared,
   copied,
+  empty,
   keys,
   loggedOut,
+  lost,
   page,
   photo,
   requiringSessions,
@@ -20,6 +23,7 @@ import {
   uploads,
   worker,
 } from '#test/fixtures/rules/state.ts'
+import { withEvidence } from '#test/fixtures/rules/records.ts'
 import { transferSettingsOf } from './suggestions.ts'
 
 function blockOf(record: DrillRecord, plan: Partial<SecondRegion> = {}): unknown {
@@ -53,7 +57,7 @@ test('the files of a running database are never suggested for a copy', () => {
   })
 })
 
-test('a folder outside the volumes is suggested only if a page may need it', () => {
+test('any other folder outside the volumes is suggested only if a page may need it', () => {
   const items = [{ ...uploads, place: 'container' } as const, keys, { ...keys, path: '/srv/cache' }]
   const copiesFor = (...pages: Parameters<typeof compared>[0]) => blockOf(compared(pages, items))
   assert.equal(copiesFor(), null)
@@ -61,6 +65,36 @@ test('a folder outside the volumes is suggested only if a page may need it', () 
   assert.deepEqual(copiesFor(page({ status: 500 })), {
     'second-region': { copy: ['app:/data/uploads', 'app:/etc/app.key'] },
   })
+})
+
+test('a folder outside the volumes with written data is copied, unless it looks like a log', () => {
+  const written = { ...keys, files: { ...lost, written: 1 } }
+  assert.deepEqual(blockOf(moved({ ...written, path: '/srv/uploads' }, { ...written, path: '/srv/access.log' })), {
+    'second-region': { copy: ['app:/srv/uploads'] },
+    accept: { parts: ['app:/srv/access.log'] },
+  })
+})
+
+test("a store's other volume is copied even if its name sounds temporary, but its logs are not", () => {
+  const volume = { ...uploads, service: 'db', product: 'postgres' }
+  assert.deepEqual(blockOf(moved({ ...volume, path: '/var/tmp' }, { ...volume, path: '/var/log/postgresql' })), {
+    'second-region': { copy: ['db:/var/tmp'] },
+    accept: { parts: ['db:/var/log/postgresql'] },
+  })
+})
+
+test('an empty volume is accepted and not copied, unless the app uses a folder of its name elsewhere', () => {
+  const unused = { ...uploads, files: empty }
+  assert.deepEqual(blockOf(moved(unused)), { accept: { parts: ['app:/data/uploads'] } })
+  assert.deepEqual(blockOf(moved(copied(unused))), { accept: { parts: ['app:/data/uploads'] } })
+  assert.equal(blockOf(moved({ ...unused, namesake: '/srv/uploads' })), null)
+})
+
+test('a copied folder that is empty in only one of two moves needs no further entry', () => {
+  const record = moved(copied({ ...uploads, files: empty }))
+  const [failover] = record.evidence.appState!.comparisons
+  const failback = { ...failover!, items: [copied({ ...uploads, files: arrived })] }
+  assert.equal(blockOf(withEvidence(record, { appState: { comparisons: [failover!, failback] } })), null)
 })
 
 test('an accepted folder that a page needs moves to the copies', () =>

@@ -1,7 +1,7 @@
 // Decides from a part's own files, traffic and settings whether it reached its successor in one move.
 import { hasTarget } from '#schema/journal/journal.ts'
 import type { PartState } from '#schema/journal/state.ts'
-import { type FileCounts, isCopied, type StateItem } from '#schema/record/app-state.ts'
+import { type FileCounts, isCopied, isEmptyFolder, type StateItem } from '#schema/record/app-state.ts'
 import { formatCount, formatList } from '#schema/values.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
@@ -25,11 +25,19 @@ const verified = (evidence: string): Assessment => ({ state: 'verified', evidenc
 const lost = (evidence: string): Assessment => ({ state: 'lost', evidence })
 const unverified = (evidence: string): Assessment => ({ state: 'unverified', evidence })
 
+const logFolder = /\/logs?(\/|$)/
 const disposableName =
   /(^|[/._-])(logs?|(op)?caches?|te?mp|npm|node_modules|__pycache__|pid|lock)$|^(\/var)?\/(log|cache|run)(\/|$)/i
 
 /** Whether a part's name suggests that nobody needs its data. That only chooses a suggestion, and never a state. */
-export const isDisposable = ({ service, path }: StateItem): boolean => disposableName.test(path ?? service)
+export function isDisposable({ kind, product, service, path }: StateItem): boolean {
+  // A store's further mounts often hold a key without which its data is useless.
+  const isOfStore = kind === 'files' && product !== undefined
+  return (isOfStore ? logFolder : disposableName).test(path ?? service)
+}
+
+/** Whether the app seems to keep an empty volume's files elsewhere. That only withholds a suggestion. */
+export const seemsMisplaced = (item: StateItem): boolean => item.namesake !== undefined && !isDisposable(item)
 
 /** The services that have got an answer from a container. */
 function findCallers({ evidence }: DrillRecord, holder: string): readonly string[] {
@@ -131,21 +139,40 @@ function assessCopy(item: StateItem, files: FileCounts): Assessment {
   const { databases = [] } = item
   if (databases.length > 0)
     return unverified(`a copy of the running database in ${formatList(databases)} may be corrupt`)
-  if (files.total === 0 || item.successor === null) return verified('the copy ran without an error')
+  if (item.successor === null) return verified('the copy ran without an error')
   if (files.overdue > files.total - files.missing - files.different)
     return lost(`it was copied, but ${describeLoss(item, files)}`)
+  if (files.missing === files.total) return unverified('it was copied, but none of its files was found afterwards')
   return verified(`${describeFiles(files.total - files.missing, files)} arrived; those after the last copy are lost`)
+}
+
+function assessEmptyFolder(item: StateItem): Assessment {
+  const evidence = 'the app wrote nothing there'
+  if (item.place === 'container' && !isCopied(item)) return { state: 'incidental', evidence }
+  if (!seemsMisplaced(item)) return unverified(evidence)
+  return unverified(
+    `${evidence}, but it uses ${quoteOutput(item.namesake!)} outside the volumes; mount the volume there, or accept it if that folder is unrelated`,
+  )
+}
+
+function assessLooseFiles(item: StateItem, files: FileCounts): Assessment {
+  const { written = 0 } = files
+  if (written === 0) return { state: 'incidental', evidence: describeLoss(item, files) }
+  return lost(
+    `${describeLoss(item, files)}; it is in no volume, and has ${formatCount(written, 'file')} with data that the drill sent`,
+  )
 }
 
 function assessFiles(item: StateItem, { runbook: { objectives } }: DrillRecord): Assessment {
   const { place, files } = item
   if (place === 'shared') return verified('both regions use the same volume')
   if (files === undefined) return unverified('its files could not be listed')
+  if (isEmptyFolder(item)) return assessEmptyFolder(item)
   if (isCopied(item)) return assessCopy(item, files)
   const lostCount = files.missing + files.different
   if (files.arrived > 0 && files.oldestLostMs <= (objectives.rpo ?? 0))
     return verified(`${describeFiles(files.total - lostCount, files)} arrived`)
-  if (place === 'container') return { state: 'incidental', evidence: describeLoss(item, files) }
+  if (place === 'container') return assessLooseFiles(item, files)
   if (lostCount > 0) return lost(describeLoss(item, files))
   if (place === 'output') return verified('a job writes the same files on both sides')
   if (place === 'file' && !item.databases?.length) return verified('both sides have the same file')

@@ -1,6 +1,6 @@
 // Gives each part of a stack one state, from all moves of a drill and from the symptoms that followed them.
 import { type PartState, partStates } from '#schema/journal/state.ts'
-import { locationOf, type StateItem } from '#schema/record/app-state.ts'
+import { isEmptyFolder, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { formatCount } from '#schema/values.ts'
 import type { Drill } from '../measure.ts'
 import type { Assessment } from './assess.ts'
@@ -43,8 +43,12 @@ const kindOrder: readonly StateItem['kind'][] = ['store', 'table', 'files', 'ser
 
 /** Returns one part for each location, with its worst state in any move. The worst parts come first. */
 export function takeInventory(drill: Drill): readonly Part[] {
+  const filled = drill.moves.flatMap(({ items }) => items.filter(({ files }) => files !== undefined && files.total > 0))
+  // A move says nothing about an empty folder, so another move in which it had files decides.
+  const isTelling = (item: StateItem): boolean =>
+    !isEmptyFolder(item) || filled.every((other) => locationOf(other) !== locationOf(item))
   const parts = drill.moves.flatMap((move) =>
-    move.items.flatMap((item) => {
+    move.items.filter(isTelling).flatMap((item) => {
       const { state, evidence, ...rest } = withSymptoms(item, move, drill)
       const when = move.command === 'failback' ? 'in the failback, ' : ''
       return state === 'incidental'

@@ -1,8 +1,9 @@
 // Suggests for each open part whether to transfer it or to accept it, as one block for the topology file.
-import type { StateItem } from '#schema/record/app-state.ts'
+import { isEmptyFolder, type StateItem } from '#schema/record/app-state.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
 import { withoutReplicaNumber } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
+import { seemsMisplaced } from './assess.ts'
 import type { Part } from './inventory.ts'
 import { suggestAccepting, type Suggestion, type TransferSettings } from './suggestion.ts'
 
@@ -33,6 +34,13 @@ function verifiableNameOf({ service, holder }: StateItem): string {
   return withoutReplicaNumber(holder) === service ? service : holder
 }
 
+/** A copy of an empty folder would prove nothing, and no entry repairs a volume that is mounted at the wrong path. */
+function suggestForEmptyFolder({ location, item }: Part): readonly Suggestion[] {
+  if (seemsMisplaced(item)) return []
+  const condition = 'only if it is empty in production too; otherwise let "setup" create such a file, and drill again'
+  return [suggestAccepting(location, condition)]
+}
+
 function suggest(part: Part, topology: Topology, transfers: TransferSettings): readonly Suggestion[] {
   const { location, item } = part
   if (item.kind === 'table') {
@@ -43,6 +51,7 @@ function suggest(part: Part, topology: Topology, transfers: TransferSettings): r
     ]
   }
   if (item.stoppedSuccessor !== undefined) return []
+  if (isEmptyFolder(item)) return suggestForEmptyFolder(part)
   if (item.kind !== 'files' && item.successor === null)
     return [suggestAccepting(location, 'only if the app can do without it; otherwise run it in every region')]
   if (part.lacksProof) return [suggestForWorker(location, topology, verifiableNameOf(item))]

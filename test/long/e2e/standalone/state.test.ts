@@ -62,7 +62,7 @@ void test("a plan's script that changes a row of MariaDB is unverified, and a ha
   await drillWith('ANALYZE TABLE wp_comments', 'before the app starts', 0)
 })
 
-void test("Wagtail's volume of media is unverified until the printed block copies it", async (context) => {
+void test("Wagtail's volume of media is unverified until the printed block accepts it", async (context) => {
   const app = new RealApp(context, 'wagtail')
   const compose = app
     .read('compose.yaml')
