@@ -5,6 +5,7 @@ description: The app's region loses power. An operator fails over to a generated
 topology: { second-region: { active: true } }
 objectives: { from-topology: true }
 load: { rate: 20/s, reads: 0.5 }
+at-rest: true
 method:
   - hold: 2s
   # The operator does not wait until Docker has removed the lost region's processes.

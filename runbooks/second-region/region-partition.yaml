@@ -5,6 +5,7 @@ description: The app's region keeps running, but nobody can reach it. An operato
 topology: { second-region: { active: true } }
 objectives: { from-topology: true }
 load: { rate: 20/s, reads: 0.5 }
+at-rest: true
 method:
   - hold: 2s
   - parallel:

@@ -1,4 +1,5 @@
 // Tails the files that a world's drill writes, while the dashboard has viewers.
+import { listedCases } from '#schema/journal/journal.ts'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { open } from 'node:fs/promises'
@@ -14,7 +15,7 @@ async function readResult(folder: string): Promise<{ readonly lead: string; read
   const journal = await readJournal(folder).catch(() => null)
   if (journal === null) return { lead: '' }
   // A drill with cases has no single sentence.
-  if (journal.cases !== undefined) return { lead: '', hasWeaknesses: statusOf(journal) === 'warning' }
+  if (listedCases(journal) !== undefined) return { lead: '', hasWeaknesses: statusOf(journal) === 'warning' }
   const { event, results } = leadOf(journal)
   return { lead: results.length === 0 ? '' : `${event}: ${results.join('; ')}.` }
 }

@@ -1,7 +1,7 @@
 // A drill's manifest.json lists the SHA-256 of each data file, so that later modifications can be detected.
 import { createHash } from 'node:crypto'
 import { createReadStream, existsSync } from 'node:fs'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { copyFile, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { currentVersion } from '#schema/migrations/index.ts'
@@ -42,6 +42,11 @@ export const caseFolder = (folder: string, name: string): string => join(folder,
 export async function listCases(folder: string): Promise<readonly string[]> {
   const names = existsSync(join(folder, 'cases')) ? await readdir(join(folder, 'cases')) : []
   return names.filter((name) => existsSync(join(caseFolder(folder, name), 'manifest.json')))
+}
+
+/** Copies the files of a case's record to the folder of its drill. */
+export async function copyRecord(source: string, folder: string): Promise<void> {
+  for (const name of (await readdir(source)).filter(isEvidence)) await copyFile(join(source, name), join(folder, name))
 }
 
 export async function checksumFile(file: string): Promise<FileSum> {

@@ -18,6 +18,8 @@ export interface ObserverScope {
   /** The wall-clock time at `originNs` on the hub, which is the host that runs the WAN. */
   readonly originWallMs: number
   readonly progress: Progress
+  /** Whether a case at rest has just compared all data and pages. */
+  readonly followsCaseAtRest?: boolean
   /** Aborted on Ctrl-C. */
   readonly signal: AbortSignal
 }
@@ -54,6 +56,8 @@ export interface Observation {
   readBeforeMethod?(record: DrillRecord): Promise<Evidence>
   /** Like `read`, before a step of the method that may disturb the system. The step waits for it. */
   readBeforeStep?(record: DrillRecord, step: SingleStep): Promise<Evidence>
+  /** Like `read`, before every step of the runbook or its recovery plan. It delays them, so use it only at rest. */
+  readBeforeEachStep?(record: DrillRecord, step: SingleStep): Promise<Evidence>
   /** Like `read`, once the load has ended. Permanent faults are still active, and no service has been repaired. */
   readAfterLoad?(record: DrillRecord): Promise<Evidence>
   /**

@@ -1,4 +1,5 @@
 // The input and the result of one drill.
+import type { AppStateEvidence } from '#schema/record/app-state.ts'
 import type { DrillFolder } from '#evidence/drill-folder.ts'
 import type { Progress } from '#extensions/progress.ts'
 import type { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
@@ -57,6 +58,8 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
     readonly followsCase: boolean
     /** Writes of the earlier cases, which must survive like this case's own marker keys. */
     readonly earlierWrites: readonly Operation[]
+    /** The evidence of the case at rest that has just run. */
+    readonly stateAtRest?: AppStateEvidence | undefined
     readonly createPlace: (neededBytes: number) => Promise<DrillPlace>
   }
 }

@@ -153,6 +153,13 @@ function methodLines({ topology, method }: Runbook): readonly string[] {
 
 function caseLines({ name, isSelected, provider, skipped, runbook }: RunbookCase): readonly string[] {
   if (!isSelected) return ['', `case ${name}: ${describeOmission(provider)}`]
+  if (runbook.case?.isAtRest)
+    return [
+      '',
+      `case ${name}`,
+      '  The same fault and recovery, without load, alerts, holds to decide or a failback. The app is held still, and',
+      '  all its data is compared before and after. Your scripts and manual tasks run in both cases.',
+    ]
   return skipped === undefined
     ? ['', `case ${name}`, ...methodLines(runbook)]
     : ['', `case ${name}: skipped: ${skipped}`]

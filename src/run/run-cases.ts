@@ -5,12 +5,13 @@ import { faultOfWorld } from '#chaos/library.ts'
 import { journalOfCases } from '#judge/journal/cases.ts'
 import { discardDrillFolder, drillName, openDrillFolder, reserveDrillFolder } from '#evidence/drill-folder.ts'
 import { caseFolder } from '#evidence/drill-manifest.ts'
-import { monitoredServicesOf, ruleOf, registeredFeatures } from '#extensions/registry.ts'
+import { monitoredServicesOf, ruleOf, registeredFeatures, stackOfWorld } from '#extensions/registry.ts'
 import { caseResultRows } from '#report/content/cases.ts'
 import { saveCombinedResults } from '#report/stored/past-drill.ts'
-import { casesOf, locationsInCase, type RunbookCase, willRun } from '#plan/runbook/cases.ts'
+import { casesOf, locationsInCase, type RunbookCase, runbooksToRun, willRun } from '#plan/runbook/cases.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import type { Operation } from '#schema/load/operation.ts'
+import type { AppStateEvidence } from '#schema/record/app-state.ts'
 import { withholdsPass } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { messageOf } from '#util/errors.ts'
@@ -36,6 +37,8 @@ export interface CasesOptions extends DrillOptions {
   readonly discardData?: (why: string) => Promise<RunningWorld>
   /** Whether `discardData` is allowed, and takes little longer than a restart of the apps. */
   readonly canRestore?: () => Promise<boolean>
+  /** Whether `discardData` is allowed. */
+  readonly canDiscard?: () => Promise<boolean>
   /** Creates a second world, in which the stack is observed without a fault if a rule needs a longer healthy period. */
   readonly withFreshWorld?: WithFreshWorld | undefined
   /** The results of an earlier run, by case. They are copied even if they are not selected, and these cases do not run again. */
@@ -50,7 +53,9 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const startup = { durationMs: await readUptimeMs(stated.world) }
   const obstacles = await findKernelObstacles(stated)
   const unreachedStore = await reportUnreachedStore(stated)
-  const loaded = await calibrate({ ...stated, loaded: await withoutIdleWorkers(stated) })
+  const busy = await withoutIdleWorkers(stated)
+  const hasLoad = runbooksToRun(busy.runbook).some((runbook) => !runbook.case?.isAtRest)
+  const loaded = hasLoad ? await calibrate({ ...stated, loaded: busy }) : busy
   const options = { ...stated, startup, unreachedStore, loaded, freshWorld: freshWorldOf({ ...stated, loaded }) }
   const { progress } = options
   using exits = await monitorExits(options.world)
@@ -62,6 +67,10 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
       willRun(runbookCase) && !options.finished?.has(runbookCase.name) && !obstacles.has(runbookCase.name),
   )
   if (kept.length > 0) progress.announce?.(`keeping ${formatCount(kept.length, 'finished case')}`)
+  if (running.length > 1 && running[0]!.runbook.case?.isAtRest)
+    progress.announce?.(
+      'the recovery runs first at rest and then under load, so its scripts and manual tasks run twice',
+    )
   progress.casesPlanned?.(running.map(({ runbook }) => runbook))
   await using cpuMonitor = new SharedCpuMonitor()
   const runner = new CaseRunner({ ...options, exits, cpuMonitor })
@@ -73,15 +82,21 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
     let result: CaseResult = { name, status: 'not-selected' }
     if (journal !== undefined) result = { name, status: journal.verdict, journal }
     else if (obstacles.has(name)) result = { name, status: 'unknown', reason: obstacles.get(name)! }
+    else if (willRun(runbookCase) && hasFailedAtRest(results) && !runbookCase.isNamed)
+      result = { name, status: 'skipped', reason: 'the case at rest failed' }
     else if (willRun(runbookCase))
       result = await runner.run(runbookCase, running.indexOf(runbookCase) + 1, running.length)
     else if (isSelected) result = { name, status: 'skipped', reason: skipped }
     if (provider !== undefined) result = { ...result, provider }
+    if (runbookCase.runbook.case?.isAtRest) result = { ...result, isAtRest: true }
     results.push(result)
     if (isSelected) progress.caseEnded?.(result)
   }
   return runner.finish(results)
 }
+
+const hasFailedAtRest = (results: readonly CaseResult[]): boolean =>
+  results.some(({ isAtRest, status }) => isAtRest && status === 'fail')
 
 function freshWorldOf({ withFreshWorld, world, loaded, seed, progress, signal }: CasesOptions): FreshWorld | undefined {
   if (withFreshWorld === undefined) return undefined
@@ -116,12 +131,18 @@ async function reportUnreachedStore({ world, progress }: CasesOptions): Promise<
   return store
 }
 
+interface Repair {
+  readonly restarts: Journal['restarts']
+  readonly replacement?: RunningWorld | undefined
+}
+
 class CaseRunner {
   readonly #options: CasesOptions
   #world: RunningWorld
   /** The whole drill's folder, and the state of the world before the first case. */
   #whole: { readonly folder: string; readonly hadLeftoverState: boolean } | undefined
   #previous: Journal | undefined
+  #stateAtRest: AppStateEvidence | undefined
   #needsRestart = false
   #earlierWrites: readonly Operation[] = []
   /** Once set, no further case starts. */
@@ -145,7 +166,7 @@ class CaseRunner {
     progress.caseBegan?.(name, position, count)
     try {
       const restarts = await this.#restoreWorld()
-      const { journal, survivors, needsRestart, wasOverloaded } = await runDrill({
+      const { journal, survivors, needsRestart, wasOverloaded, evidence } = await runDrill({
         ...this.#options,
         world: this.#world,
         loaded: {
@@ -155,12 +176,14 @@ class CaseRunner {
         },
         case: {
           restarts,
-          followsCase: this.#previous !== undefined,
+          followsCase: this.#previous !== undefined && !this.#previous.isAtRest,
           earlierWrites: this.#earlierWrites,
+          stateAtRest: this.#stateAtRest,
           createPlace: (bytes) => this.#createPlace(name, position, bytes),
         },
       })
       this.#previous = journal
+      this.#stateAtRest = journal.isAtRest && evidence.appState
       this.#earlierWrites = survivors
       this.#needsRestart = needsRestart
       this.#stopReason = wasOverloaded && position === 1 ? 'the app could not carry the load' : findStopReason(journal)
@@ -181,7 +204,7 @@ class CaseRunner {
     const previous = this.#previous
     if (previous === undefined) return []
     const { loaded, resetWorld, exits } = this.#options
-    const { restarts, replacement } = await this.#repairDamage(previous)
+    const { restarts, replacement } = await (previous.isAtRest ? this.#undoRecovery() : this.#repairDamage(previous))
     const world = (await resetWorld?.()) ?? replacement ?? this.#world
     if (world !== this.#world) {
       this.#earlierWrites = []
@@ -190,17 +213,26 @@ class CaseRunner {
     this.#world = world
     // Discard the container exits so far, so that the next case is not blamed for the damage that the previous one has
     // already reported.
-    if (!isFlawless(previous)) exits?.take()
+    if (previous.isAtRest || !isFlawless(previous)) exits?.take()
     return restarts
+  }
+
+  /** Undoes the case at rest. A world with a user's own data keeps that data, and so has to fail back. */
+  async #undoRecovery(): Promise<Repair> {
+    const { discardData, canDiscard, progress, signal } = this.#options
+    if (await canDiscard?.()) return { restarts: [], replacement: await discardData?.('the case at rest has ended') }
+    if (this.#world.topology.hasManualFailover)
+      await progress.step('Fail back', (report) =>
+        stackOfWorld(this.#world).operate!(this.#world, { kind: 'failback', to: null }, { report, signal }),
+      )
+    return { restarts: [] }
   }
 
   /**
    * Repairs the damage of the previous case, which has been judged. A world without a snapshot is replaced only if a
    * restart does not help.
    */
-  async #repairDamage(
-    previous: Journal,
-  ): Promise<{ restarts: Journal['restarts']; replacement?: RunningWorld | undefined }> {
+  async #repairDamage(previous: Journal): Promise<Repair> {
     const { loaded, discardData, canRestore } = this.#options
     const { traits, topology } = loaded.runbook
     const reason = `the case ${previous.case} did not pass`

@@ -199,6 +199,7 @@ export class WorldManager implements AsyncDisposable {
       // Reuse the prepared images and files, so that all cases run the same code even if the user is editing it.
       discardData: (whyDiscard) =>
         this.#discardData(runbook.topology, { whyDiscard, wantsSnapshot: true, prepared: this.#prepared }),
+      canDiscard: async () => this.#mayDelete || (await this.isDueForReset()),
       canRestore: () => this.#canRestore(),
       withFreshWorld: (use) => this.#withFreshWorld(runbook.topology, use),
       progress,

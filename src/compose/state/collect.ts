@@ -23,6 +23,8 @@ export interface CollectedPage {
 export interface Budget {
   readonly pages: number
   readonly withinMs: number
+  /** If set, no link is followed. */
+  readonly onlyStated?: boolean | undefined
 }
 
 export interface Collection {
@@ -142,7 +144,8 @@ export const isComparable = (path: string): boolean =>
 /** @param tried the paths that an earlier crawl has requested */
 export async function collectPages(site: Site, tried: readonly string[], budget: Budget): Promise<Collection> {
   const isOpen = (path: string): boolean => !tried.includes(path) && !site.ignored.some((pattern) => pattern.test(path))
-  const isWanted = (path: string): boolean => isOpen(path) && isComparable(path) && !site.pages.includes(path)
+  const isWanted = (path: string): boolean =>
+    !budget.onlyStated && isOpen(path) && isComparable(path) && !site.pages.includes(path)
   const crawler = new Crawler({ isWanted, maxPerShape, hosts: [] })
   const { pages, others, isCutShort } = await crawl({ ...site, pages: site.pages.filter(isOpen) }, crawler, budget)
 

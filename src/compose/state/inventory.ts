@@ -45,7 +45,7 @@ const coordinators = new Set<string | undefined>(['coordinator', 'sentinel', 'et
 /** Other rules judge a service that keeps restarting. */
 const runningStates = new Set<string | undefined>(['running', 'restarting'])
 
-const isStore = ({ product, role }: Instance): boolean => role === 'replica' || product !== undefined
+export const isStore = ({ product, role }: Instance): boolean => role === 'replica' || product !== undefined
 
 type NamesOf = (instance: Instance) => readonly string[]
 
@@ -344,6 +344,11 @@ async function describeOtherMounts(scene: Scene, store: Displaced): Promise<read
   const isMounted = (path: string): boolean => mounts.some((mount) => isWithinPath(mount.path, path))
   const items = await describeFiles(scene, { ...store, stated: store.stated.filter(isMounted) })
   return items.flatMap((item) => (isMounted(item.path!) ? { ...item, product: holder.product } : []))
+}
+
+/** The paths of a service that the topology copies or accepts. */
+export function statedPathsOf({ settings }: Definition, { copies }: Succession, name: string): readonly string[] {
+  return [...(copies?.pathsOf(name) ?? []), ...acceptedPathsOf(settings.accept, name)]
 }
 
 /** Lists the parts of each service that has been displaced since `before`. */

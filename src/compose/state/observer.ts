@@ -4,6 +4,8 @@ import type { Observation, Observer, ObserverScope } from '#extensions/observer.
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type ComparedPage, type DroppedPage, locationOf, type StateComparison } from '#schema/record/app-state.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
+import type { RestEvidence } from '#schema/record/manifests.ts'
+import { waitUntil } from '#util/wait.ts'
 import type { Runbook, SingleStep } from '#schema/runbook/runbook.ts'
 import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
 import { isRegion } from '#schema/topology/layout.ts'
@@ -12,8 +14,11 @@ import { messageOf } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
 import type { Redact } from '#util/secrets.ts'
 import { reachableAreas } from '#schema/journal/journal.ts'
-import type { ComposeWorld } from '../health.ts'
+import { type ComposeWorld, findContainer } from '../health.ts'
 import { type ComposeTopology, hasHttpWorkload } from '../topology.ts'
+import { reloadDefinition } from '../load/definition.ts'
+import { RestObservation, type StateComparer } from './at-rest.ts'
+import { restoreOf } from './recovery.ts'
 import { browserOf, nameOf, type Site } from './browser.ts'
 import { type Budget, type CollectedPage, collectPages, sendFirstRequest } from './collect.ts'
 import { namesIn } from './folders.ts'
@@ -46,9 +51,11 @@ function concurrencyOf({ calibration }: Runbook): number {
   return Math.min(maxVisitors, Math.max(1, Math.floor((calibration?.capacity ?? 0) / capacityPerVisitor)))
 }
 
+const hasPages = (topology: ComposeTopology): boolean => hasHttpWorkload(topology) && !!topology.requests?.length
+
 /** Whether other containers, or a restored store, may serve after one of the plan's steps. */
 export function mayLeaveStateBehind(topology: ComposeTopology, runbook: Runbook): boolean {
-  if (!hasHttpWorkload(topology) || !topology.requests?.length) return false
+  if (!hasPages(topology)) return false
   if (runbook.traits?.hasUnplannedSteps) return topology.hasManualFailover === true
   return methodLeaves(runbook).some(({ step: { skipped, fault, action, start, exec } }) => {
     if (skipped !== undefined) return false
@@ -64,7 +71,7 @@ function countChanges({ steps }: DrillRecord): number {
   return taken.filter(({ kind }) => !['hold', 'wait-for', 'heal', 'note'].includes(kind)).length
 }
 
-class StateObservation implements Observation {
+class StateObservation implements Observation, StateComparer {
   readonly #world: ComposeWorld
   readonly #scope: ObserverScope
   readonly #succession: Succession
@@ -99,7 +106,7 @@ class StateObservation implements Observation {
   /** Collects the pages. They are older than the drill's marker keys, so no RPO allows their loss. */
   async collect(): Promise<void> {
     // This happens before the load starts, because it could otherwise overload the app and distort the baseline.
-    await this.#attempt(async () => {
+    await this.attempt(async () => {
       this.#isCutShort = (await this.#addPages(this.#areas[0]!, budgets.first)).isCutShort
     })
     this.#collectedMs = Math.round(sinceMs(this.#scope.originNs, await this.#world.wan.clockNs()))
@@ -114,7 +121,7 @@ class StateObservation implements Observation {
     const record = this.#withEarlierSteps(latest)
     const isPlannedMove = action !== undefined && action.kind !== 'failover'
     const isNextFault = fault !== undefined && record.faults.every(({ healedNs, background }) => healedNs ?? background)
-    return this.#attempt(async () => {
+    return this.attempt(async () => {
       if (this.#holders === undefined) return this.#prepareMove(record)
       // A planned move ends the chance to observe the previous one, even if the latest requests have failed.
       const area =
@@ -137,7 +144,7 @@ class StateObservation implements Observation {
     const area = this.#findServedArea(record)
     if (!displacingKinds.has(kind) || background || permanent || isRestoreDue || area === undefined)
       return this.read(record)
-    return this.#attempt(() => this.#compare(record, area))
+    return this.attempt(() => this.#compare(record, area))
   }
 
   readAfterLoad(latest: DrillRecord): Promise<Evidence> {
@@ -146,7 +153,34 @@ class StateObservation implements Observation {
     // After a failed failover, every part would look lost.
     const { action, failed } = record.steps.findLast((step) => step.action !== null) ?? {}
     if (area === undefined || (action === 'failover' && failed !== null)) return this.read(record)
-    return this.#attempt(() => this.#compare(record, area))
+    return this.attempt(() => this.#compare(record, area))
+  }
+
+  async listHolders(record: DrillRecord): Promise<Holders> {
+    await this.#prepareMove(record)
+    return this.#holders!
+  }
+
+  async compareAtRest(record: DrillRecord, atRest: RestEvidence, { mayServe }: Readonly<{ mayServe: boolean }>) {
+    const [area = this.#areas[0]!] = reachableAreas(this.#areas, record.faults)
+    const { topology } = this.#world
+    const poll = async (): Promise<readonly string[]> =>
+      (await this.#isServing(area)) ? [] : ['the app does not serve']
+    const withinMs = Math.min(topology.defaults.within.steady, record.runbook.objectives.rto ?? Infinity)
+    if (mayServe) await waitUntil(poll, withinMs, this.#scope.signal, undefined, undefined, () => this.#lacksEntry())
+    await this.#compare(record, area, atRest)
+  }
+
+  /** Whether no container that receives the workload's requests can still start. */
+  async #lacksEntry(): Promise<boolean> {
+    const { instances, workloadHosts = [] } = this.#world.topology
+    const entries = instances.filter(({ service, duplicateOf = service }) => workloadHosts.includes(duplicateOf))
+    const containers = await this.#world.containers()
+    return entries.every((entry) => !['running', 'restarting'].includes(findContainer(containers, entry)?.state ?? ''))
+  }
+
+  async #isServing(area: Area): Promise<boolean> {
+    return !hasPages(this.#world.topology) || (await sendFirstRequest(this.#siteIn(area))).isAccepted
   }
 
   /** Restores the earlier steps, because the record of a long drill has only its latest ones. */
@@ -167,7 +201,7 @@ class StateObservation implements Observation {
     }
   }
 
-  async #attempt(work: () => Promise<void>): Promise<Evidence> {
+  async attempt(work: () => Promise<void>): Promise<Evidence> {
     const { signal } = this.#scope
     this.#latest = this.#latest
       .then(() => (this.#error === undefined && !signal.aborted ? work() : undefined))
@@ -190,7 +224,10 @@ class StateObservation implements Observation {
   }
 
   async #addPages(area: Area, budget: Budget): Promise<Readonly<{ isCutShort: boolean }>> {
-    const { pages, dropped, tried, isCutShort } = await collectPages(this.#siteIn(area), this.#triedPaths, budget)
+    const { pages, dropped, tried, isCutShort } = await collectPages(this.#siteIn(area), this.#triedPaths, {
+      ...budget,
+      onlyStated: this.#scope.followsCaseAtRest,
+    })
     this.#pages = [...this.#pages, ...pages]
     this.#droppedPages = [...this.#droppedPages, ...dropped]
     this.#triedPaths = tried
@@ -217,11 +254,11 @@ class StateObservation implements Observation {
     this.#comparedChanges = countChanges(record)
   }
 
-  async #compare(record: DrillRecord, area: Area): Promise<void> {
+  async #compare(record: DrillRecord, area: Area, atRest?: RestEvidence): Promise<void> {
     if (this.#holders === undefined || countChanges(record) === this.#comparedChanges) return
     const [world, site] = [this.#world, this.#siteIn(area)]
     const { revisited, hasLogin, loginError } = await revisitPages(this.#pages, site, (ms) => world.sleep(ms))
-    const isServing = (await sendFirstRequest(site)).isAccepted
+    const isServing = await this.#isServing(area)
     // The names of folders are not redacted, or a word that also occurs in a cookie would vanish from the suggested
     // fix.
     const items = await compareHolders(world, record, this.#succession, this.#holders, this.#scope.originWallMs)
@@ -235,6 +272,7 @@ class StateObservation implements Observation {
       loginError,
       pages: revisited.map((visit) => this.#describe(visit, items)),
       items: items.map(({ missingNames: _names, ...item }) => item),
+      atRest,
     })
     if (isServing) this.#comparedChanges = countChanges(record)
   }
@@ -251,12 +289,21 @@ class StateObservation implements Observation {
   }
 }
 
-export async function observeState(scope: ObserverScope, succession: Succession): Promise<Observation | undefined> {
+/** @param recoveryOf describes the recovery to a case at rest */
+export async function observeState(
+  scope: ObserverScope,
+  succession: Succession,
+  recoveryOf = restoreOf,
+): Promise<Observation | undefined> {
   const world = scope.world as ComposeWorld
-  if (!mayLeaveStateBehind(world.topology, scope.runbook)) return undefined
-  const observation = new StateObservation(world, scope, succession)
-  await scope.progress.step("Collect the app's pages", () => observation.collect())
-  return observation
+  const isAtRest = scope.runbook.case?.isAtRest === true
+  if (!isAtRest && !mayLeaveStateBehind(world.topology, scope.runbook)) return undefined
+  const state = new StateObservation(world, scope, succession)
+  if (hasPages(world.topology)) await scope.progress.step("Collect the app's pages", () => state.collect())
+  if (!isAtRest) return state
+  const definition = await reloadDefinition(world.topology)
+  const recovery = recoveryOf(world, definition, scope.signal)
+  return new RestObservation({ world, scope, definition, succession, recovery, state })
 }
 
 /** Whoever gives the stack a manual failover knows its succession, and calls `observeState` with that. */

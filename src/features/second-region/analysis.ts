@@ -174,5 +174,9 @@ export function measureRegions(input: Input): RegionResults {
 
 export const regionResults: FeatureResults = {
   schema: { regions: regionResultsSchema.optional() },
-  measure: ({ analysisInput: input }) => input.topology.secondRegion && { regions: measureRegions(input as Input) },
+  measure({ analysisInput: input }) {
+    // The times of a case at rest include its comparisons.
+    if (input.topology.secondRegion === undefined || input.record.runbook.case?.isAtRest) return undefined
+    return { regions: measureRegions(input as Input) }
+  },
 }

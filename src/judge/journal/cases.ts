@@ -5,6 +5,7 @@ import type { ObjectiveSource } from '#schema/runbook/objective-source.ts'
 import { resultOf, type RuleResult, worstStatus } from '#schema/journal/rules.ts'
 import { verdictOf } from '../rules/apply.ts'
 import { type AddedResults, withFeatureKeys } from './results.ts'
+import { pagesSurvive } from '../rules/state.ts'
 import { drillComplete } from '../rules/validity.ts'
 
 function combine(id: string, journals: readonly Journal[]): RuleResult {
@@ -41,6 +42,22 @@ function worstFirst(left: Journal, right: Journal): number {
   return rank(left) - rank(right) || lost(right) - lost(left) || outageMsOf(right.rto) - outageMsOf(left.rto)
 }
 
+/** A rule has its result under load, unless it did worse at rest or examined more there, as the rules for pages do. */
+function combineWithRest(atRest: Journal, underLoad: Journal): Pick<Journal, 'rules' | 'state'> {
+  const rules = underLoad.rules.map((result) => {
+    const earlier = resultOf(atRest, result.id)
+    const isWorse = earlier.status !== result.status && worstStatus([earlier.status, result.status]) === earlier.status
+    const isWider = earlier.status === result.status && earlier.status === 'pass' && result.id === pagesSurvive.id
+    return isWorse || isWider ? earlier : result
+  })
+  const [first, second] = [atRest.state, underLoad.state]
+  if (first === undefined || second === undefined) return { rules, state: second ?? first }
+  const comparedPages = Math.max(first.comparedPages, second.comparedPages)
+  const brokenPages = [...first.brokenPages, ...second.brokenPages]
+  const byText = new Map(brokenPages.map((page) => [JSON.stringify(page), page]))
+  return { rules, state: { ...second, comparedPages, brokenPages: [...byText.values()] } }
+}
+
 /**
  * Gives each rule its worst result in any case. A selected case that could not start makes the drill incomplete.
  * @param cases at least one of them has a journal
@@ -51,25 +68,33 @@ export function journalOfCases(
   features: readonly AddedResults[] = [],
 ): Journal {
   const journals = cases.flatMap(({ journal }) => journal ?? [])
-  const worst = journals.toSorted(worstFirst)[0]!
+  const hasRest = cases[0]!.isAtRest === true
+  const worst = hasRest ? journals.at(-1)! : journals.toSorted(worstFirst)[0]!
+  const merged = hasRest ? combineWithRest(journals[0]!, worst) : undefined
   const unstarted = cases.filter(({ status, journal }) => status === 'unknown' && journal === undefined)
   const interruptions = [
     ...journals.flatMap((caseJournal) =>
-      caseJournal.interruption === null ? [] : `${caseJournal.case}: ${caseJournal.interruption}`,
+      caseJournal.interruption === null
+        ? []
+        : hasRest && caseJournal === worst
+          ? caseJournal.interruption
+          : `${caseJournal.case}: ${caseJournal.interruption}`,
     ),
     ...[...Map.groupBy(unstarted, ({ reason }) => reason)].map(
       ([reason, same]) => `${same.map(({ name }) => name).join(', ')} did not run: ${reason}`,
     ),
   ]
   const interruption = interruptions.length === 0 ? null : interruptions.join('; ')
-  const rules = worst.rules.map(({ id, kind }): RuleResult => {
+  const rules = (merged ?? worst).rules.map((result): RuleResult => {
+    const { id, kind } = result
     if (id === drillComplete.id && interruption !== null) return { id, kind, status: 'unknown', reason: interruption }
-    return combine(id, journals)
+    return hasRest ? result : combine(id, journals)
   })
   const verdict = verdictOf(rules)
-  const objectiveSources = combineSources(journals)
+  const objectiveSources = hasRest ? worst.objectiveSources : combineSources(journals)
   const whole = {
     ...worst,
+    ...(merged?.state && { state: merged.state }),
     drill,
     verdict,
     exitCode: exitCodes[verdict],

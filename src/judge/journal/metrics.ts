@@ -203,6 +203,7 @@ export function reportDetails(metrics: Drill, reasons: Reasons) {
     restarts: record.evidence.restarts ?? [],
     ...(record.runbook.calibration && { calibration: record.runbook.calibration }),
     ...(record.runbook.case && { case: record.runbook.case.name }),
+    ...(record.runbook.case?.isAtRest && { isAtRest: true as const }),
     lost: Object.fromEntries(losses.map(({ name, listed }) => [name, listed])),
     rejectedButPresent: [...(context.appliedRejections ?? [])],
     command: record.command,

@@ -15,7 +15,8 @@ const placeNames = {
   container: 'Files outside the volumes',
 } as const
 
-function describeKind({ kind, product, isDatabase, place }: StateItem): string {
+function describeKind({ kind, product, isDatabase, isDefinition, place }: Part['item']): string {
+  if (isDefinition) return 'Definition'
   if (kind === 'files') return placeNames[place!]
   const name = isDatabase ? 'Database' : kindNames[kind]
   return product === undefined ? name : `${name} (${product})`

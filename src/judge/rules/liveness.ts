@@ -283,6 +283,7 @@ const rollback: Rule = {
   kind: 'liveness',
   summary: "Every step of the runbook's `rollback` succeeds.",
   remedy: 'Check the state of the system, and complete the rollback by hand.',
+  appliesAtRest: true,
   excusedBy: ['host-loss', 'cpu'],
   notApplicable: ({ context: { record } }) =>
     record.runbook.rollback.length === 0

@@ -26,6 +26,8 @@ export interface Rule<Input = Drill> {
    * miscounted.
    */
   readonly isIndependentOfLoad?: true
+  /** Set if the rule also judges a case at rest, which has no load. */
+  readonly appliesAtRest?: true
   /**
    * For a feature's rule, the ID of the core rule that follows it in a journal, and so in every report. By default, a
    * finding follows the core's findings, and any other rule precedes them.

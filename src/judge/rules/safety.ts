@@ -112,6 +112,7 @@ const backupRestored: Rule = {
   kind: 'safety',
   summary: 'A `restore` step succeeds, its backup has no gaps, and the service accepts writes afterwards.',
   remedy: 'Run the restore command by hand, and check that the backup is complete and consistent.',
+  appliesAtRest: true,
   excusedBy: [],
   notApplicable: ({ context }) => (restoreSteps(context.record).length === 0 ? 'no restore step ran' : null),
   judge({ context }) {
@@ -122,6 +123,7 @@ const backupRestored: Rule = {
     const failedRestore = restores.find((step) => failedSteps.includes(step))
     if (failedRestore !== undefined) return fail(`the restore failed: ${failedRestore.failed}`)
 
+    if (record.runbook.case?.isAtRest) return pass('the restore ended without an error')
     const endMs = sinceMs(record.originNs, restores.at(-1)!.toNs)
     if (acks.every(({ sentMs }) => sentMs < endMs)) {
       const reason = 'no write succeeded after the restore; the backup may be empty or damaged'

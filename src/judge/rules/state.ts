@@ -6,6 +6,7 @@ import {
   locationOf,
   type StateItem,
 } from '#schema/record/app-state.ts'
+import type { StateRow } from '#schema/journal/state.ts'
 import { expectsFinalOutage } from '#schema/runbook/runbook-steps.ts'
 import { formatCount, formatFirstFew, formatList, wasOrWere } from '#schema/values.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
@@ -59,7 +60,9 @@ function judgeMove(move: Move): Outcome | null {
   const when = command === 'failback' ? ' after the failback' : ''
   // The rules about outages judge an app that did not work at all.
   if (!isConclusive)
-    return suspected.length === 0 ? null : unknown(`the app did not work${when}${describeCauses(move, 'It')}`)
+    return suspected.length === 0 && move.atRest === undefined
+      ? null
+      : unknown(`the app did not work${when}${describeCauses(move, 'It')}`)
   const isCertain = ({ symptom }: JudgedPage): boolean => symptom.isCertain
   const example = broken.find(isCertain) ?? broken[0] ?? unanswered[0]
   if (example === undefined) return null
@@ -109,6 +112,7 @@ export const pagesSurvive: Rule = {
     'The pages, images and downloads that worked before a failover or a restore work afterwards, with a new login if necessary.',
   remedy:
     'Find the data that these pages need, and replicate it or back it up. If a page is expected to change, list it under `accept.pages`.',
+  appliesAtRest: true,
   excusedBy: [],
   isIndependentOfLoad: true,
   presentation: { label: 'pages', subject: 'state', isSelfExplanatory: true, isHeadline: true, topics: [] },
@@ -136,6 +140,7 @@ export const sessions: Rule & { readonly id: 'sessions' } = {
   kind: 'objective',
   summary: 'A login from before a failover or a restore is valid afterwards. Without `kept`, its loss is a warning.',
   remedy: 'Keep sessions in a replicated store, and give all regions the same keys.',
+  appliesAtRest: true,
   excusedBy: [],
   presentation: { subject: 'state', isSelfExplanatory: true, isHeadline: true, omitsLimit: true, topics: [] },
   target: ({ context }) => context.record.runbook.objectives.sessions,
@@ -167,12 +172,21 @@ function describeUncomparedRows({ partialTables = [], busyTables = [] }: AppStat
   ].flatMap((sentence) => sentence || [])
 }
 
+const maxDetails = 12
+
+function describeOpenRows(rows: readonly StateRow[]): readonly string[] {
+  const lines = rows.filter(({ isOpen }) => isOpen).map((row) => `${row.location} is ${row.state}: ${row.evidence}.`)
+  if (lines.length <= maxDetails + 1) return lines
+  return [...lines.slice(0, maxDetails), `The report lists ${lines.length - maxDetails} more.`]
+}
+
 const partsSurvive: Rule = {
   id: 'parts-survive',
   kind: 'safety',
   summary:
     'Each store, volume and service that a failover or a restore displaces is verified afterwards, or the topology accepts its loss.',
   remedy: 'Replicate or copy the part, or list it under `accept.parts`.',
+  appliesAtRest: true,
   excusedBy: [],
   isIndependentOfLoad: true,
   presentation: {
@@ -181,19 +195,23 @@ const partsSurvive: Rule = {
     isSelfExplanatory: true,
     isHeadline: true,
     topics: [],
-    details: ({ state }) =>
-      (state?.rows ?? [])
-        .filter(({ isOpen }) => isOpen)
-        .map((row) => `${row.location} is ${row.state}: ${row.evidence}.`),
+    details: ({ state }) => describeOpenRows(state?.rows ?? []),
   },
-  notApplicable: (drill) => (drill.moves.some(({ items }) => items.length > 0) ? null : 'no part was displaced'),
+  notApplicable({ moves, context: { record } }) {
+    if (moves.some(({ items }) => items.length > 0)) return null
+    return record.runbook.case?.isAtRest && record.interruption === null ? null : 'no part was displaced'
+  },
   judge(drill) {
+    if (drill.moves.length === 0)
+      return unknown(
+        `the data was not compared: ${drill.context.record.evidence.appState?.error ?? 'no manifest was taken'}`,
+      )
     const parts = takeInventory(drill)
     const { lost = [], unverified = [] } = Object.groupBy(openPartsOf(parts), ({ state }) => state)
     const { verified = [], accepted = [] } = Object.groupBy(parts, ({ state }) => state)
     if (lost.length > 0) return fail(`${nameAll(itemsOf(lost))} ${wasOrWere(lost.length)} lost`)
     if (unverified.length > 0) return unknown(`nothing shows that ${nameAll(itemsOf(unverified))} would survive`)
-    if (drill.context.stack.isAvailabilityOnly)
+    if (drill.context.stack.isAvailabilityOnly && !drill.context.record.runbook.case?.isAtRest)
       return unknown('the workload has no write, so nothing shows that the database would survive')
     if (verified.length + accepted.length < parts.length)
       return { status: 'not-applicable', reason: 'other rules judge the parts that were not verified' }

@@ -1,6 +1,7 @@
 // The table of core rules. Every journal has a result for each of them, and for each rule of a feature or the stack.
 import type { RuleResult } from '#schema/journal/rules.ts'
 import type { Objectives } from '#schema/runbook/runbook.ts'
+import { needsLoad } from '#schema/runbook/runbook-steps.ts'
 import type { AnalysisInput } from '../measure/analysis.ts'
 import type { Drill } from '../measure/measure.ts'
 import { alertFires } from './alerts.ts'
@@ -75,8 +76,10 @@ export function withFeatureRules(features: NonNullable<AddedRules['features']>):
 
 /** The core rules, the features' and the stack's. Those that the plan omits do not apply. */
 function rulesOf(drill: Drill, { rules: stackRules = [], features = [] }: AddedRules): readonly Rule[] {
-  const { omittedRules = {} } = drill.context.record.runbook
+  const { omittedRules = {}, case: ownCase } = drill.context.record.runbook
   return [...withFeatureRules(features), ...stackRules.map(asCoreRule)].map((rule) => {
+    if (ownCase?.isAtRest && !rule.appliesAtRest)
+      return { ...rule, target: () => undefined, notApplicable: () => needsLoad }
     const reason = omittedRules[rule.id] ?? omittedRules[rule.kind]
     return reason === undefined ? rule : { ...rule, notApplicable: () => reason }
   })

@@ -21,6 +21,7 @@ export const drillComplete: Rule = {
   kind: 'validity',
   summary: 'The drill runs all of its steps.',
   remedy: 'Remove the cause of the interruption, and run the drill again.',
+  appliesAtRest: true,
   excusedBy: [],
   presentation: { isConsequence: (_result, { journal }) => journal.interruption !== null },
   notApplicable: alwaysApplies,
@@ -169,6 +170,7 @@ const faultsActive: Rule = {
   summary:
     'Every fault takes effect, and stays active until its heal or, without a `heal` step, until its `for` runs out.',
   remedy: "Check the fault's target and duration, and that nothing else restarts its containers.",
+  appliesAtRest: true,
   excusedBy: ['host-loss'],
   notApplicable: alwaysApplies,
   judge({ context: { record } }) {
@@ -203,6 +205,7 @@ const permanentFaultsHealed: Rule = {
   kind: 'validity',
   summary: 'The faults that last through the final reads are healed afterwards.',
   remedy: 'Run `firedrill fault heal`.',
+  appliesAtRest: true,
   excusedBy: [],
   notApplicable: ({ context: { record } }) =>
     record.faults.some(({ permanent }) => permanent)
@@ -221,6 +224,7 @@ const noInterference: Rule = {
   summary: 'Nothing but the drill disturbs the world, and the drill can monitor it throughout.',
   remedy:
     'Do not stop, pause or change containers during a drill. If the world could not be monitored, Docker was probably overloaded; stop other work on the machine, and run the drill again.',
+  appliesAtRest: true,
   excusedBy: [],
   notApplicable: ({ context: { record } }) => whyNotCollected(record, record.evidence.unmonitoredMs),
   judge({ context: { record } }) {

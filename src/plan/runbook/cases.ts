@@ -6,11 +6,13 @@ import type { Runbook } from '#schema/runbook/runbook.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { findInapplicable } from '../checks/applicability.ts'
 import { RunbookInvalid } from '../files/problems.ts'
+import { withoutLoad } from './case-at-rest.ts'
 import { blocksOf, byDefault, statementsIn } from './limits.ts'
 
 export interface RunbookCase {
   readonly name: string
   readonly isSelected: boolean
+  readonly isNamed: boolean | undefined
   readonly provider: ProviderChoice | undefined
   /** The reason why the stack cannot run the case. */
   readonly skipped: string | undefined
@@ -25,7 +27,8 @@ const faultIdsIn = (leaves: readonly LeafStep[]): readonly string[] =>
 
 /** Empty if the runbook has no cases. */
 export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase[] {
-  return cases.map(({ name, kind, services, accepts, firstStep, stepCount, isSelected, provider, skipped }) => {
+  return cases.map(({ firstStep, stepCount, isSelected, isNamed, provider, skipped, ...labels }) => {
+    const { name, kind, services, accepts, isAtRest } = labels
     const own: Runbook = { ...whole, method: whole.method.slice(firstStep, firstStep + stepCount) }
     const others: Runbook = { ...whole, method: whole.method.toSpliced(firstStep, stepCount) }
     const otherFaults = new Set(faultIdsIn(allLeaves(others))).difference(new Set(faultIdsIn(allLeaves(own))))
@@ -35,7 +38,8 @@ export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase
     const pathInWhole = (path: Path): Path =>
       path[0] === 'method' && path.length > 1 ? path.with(1, Number(path[1]) + firstStep) : path
     const runbook = withExercisedObjectives({ ...own, rollback, case: { name, kind, services, accepts } })
-    return { name, isSelected, provider, skipped, runbook, pathInWhole }
+    const adapted = isAtRest ? withoutLoad({ ...runbook, case: { name, isAtRest } }) : runbook
+    return { name, isSelected, isNamed, provider, skipped, runbook: adapted, pathInWhole }
   })
 }
 
@@ -126,7 +130,9 @@ export function selectCases(runbook: Runbook, selection: CaseSelection, runbookN
   requireMatch(runbook.cases ?? [], selection, runbookName)
   const cases = runbook.cases!.map((runbookCase) => {
     const isCandidate = selection.case !== undefined || runbookCase.isSelected
-    return { ...runbookCase, isSelected: isCandidate && matchesSelection(runbookCase, selection) }
+    const isSelected = isCandidate && matchesSelection(runbookCase, selection)
+    const needsName = runbook.cases![0]!.isAtRest === true
+    return needsName ? { ...runbookCase, isSelected, isNamed: isSelected } : { ...runbookCase, isSelected }
   })
   const selected = cases.filter(({ isSelected }) => isSelected)
   if (selected.length === 0) throw new RunbookInvalid([`no case of ${runbookName} is selected. Name one with --case.`])

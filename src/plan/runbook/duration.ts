@@ -40,7 +40,8 @@ export function watchedMs(steps: readonly Step[]): number {
  * after this time counts as too old.
  */
 export function backupWaitMs(runbook: Runbook): number {
-  if (runbook.topology.backupWithinMs !== undefined) return runbook.topology.backupWithinMs
+  // A case at rest brings firedrill's own transfers up to date.
+  if (runbook.topology.backupWithinMs !== undefined) return runbook.case?.isAtRest ? 0 : runbook.topology.backupWithinMs
   const restores = methodLeaves(runbook).flatMap(({ step: { exec } }) => (exec?.restore ? exec : []))
   if (restores.length === 0) return 0
   const stated = restores.flatMap((exec) => exec['backup-within'] ?? [])

@@ -50,6 +50,7 @@ import {
   substituteParameters,
 } from './parameters.ts'
 import { expandBuiltInCases, parametersOfCases } from '../cases/drill-cases.ts'
+import { findObstacleToRest, withCaseAtRest } from './case-at-rest.ts'
 import { type CaseSelection, selectCases } from './cases.ts'
 import { completeRunbook, completionProblems } from './complete.ts'
 import { refuseOtherStacks, selectStack } from './stack-variants.ts'
@@ -159,7 +160,7 @@ async function parseSource(source: Source, options: ValidateOptions): Promise<Lo
   const parsed = parseWithLocations(source, { ...options, topology, set }, options.topology)
   const implied = findImpliedSetting(parsed.runbook)
   if (implied !== undefined) return parseSource(source, { ...options, set: [...options.set, `topology.${implied}`] })
-  const chosen = withCasesOf(drill, parsed.runbook)
+  const chosen = withCasesOf(drill, options.hasUnplannedSteps ? parsed.runbook : withCaseAtRest(parsed.runbook))
   const runbook = selectCases(chosen, options.selection ?? {}, name)
   return { name, file: drill?.label ?? toPrintable(file), isNamed, ...parsed, runbook }
 }
@@ -341,6 +342,8 @@ function checkRunbook(
   const completed = completeRunbook(parsed.data, topology, stated, { ...limits, skipFailback: options.skipFailback })
   const { runbook, pathInFile } = completed
   const unsupported = [...completed.problems, ...capabilityProblems(runbook, options)]
+  const obstacle = runbook['at-rest'] ? findObstacleToRest(runbook) : undefined
+  if (obstacle !== undefined) unsupported.push({ path: ['at-rest'], message: `${obstacle}. Remove this key.` })
   const problems = unsupported.length > 0 ? unsupported : semanticProblems(runbook, options)
   return {
     ...completed,

@@ -1,7 +1,7 @@
 // Renders junit.xml, with one suite per drill and one test case for each of the drill's cases. A drill without cases
 // gets a test case for each rule that applies (also per incident), and for each skipped step.
 import { featureReports } from '#extensions/registry.ts'
-import type { CaseResult, Journal } from '#schema/journal/journal.ts'
+import { type CaseResult, type Journal, listedCases } from '#schema/journal/journal.ts'
 import type { RuleResult } from '#schema/journal/rules.ts'
 import { plainScreen } from '#world/host/terminal.ts'
 import { caseJournals, describeCase, wasLeftOut } from '../content/cases.ts'
@@ -94,8 +94,9 @@ function outputOf(journal: Journal): readonly string[] {
 export function suiteOf(whole: Journal, options: SummaryOptions): Suite {
   const journal = journalForSummary(whole, options)
   const journals = caseJournals(journal)
-  const cases = journal.cases
-    ? [...journal.cases.map(testCaseOf), ...weaknessCases(journal), ...findingsOf(journal).flatMap(casesOf)]
+  const listed = listedCases(journal)
+  const cases = listed
+    ? [...listed.map(testCaseOf), ...weaknessCases(journal), ...findingsOf(journal).flatMap(casesOf)]
     : ruleCasesOf(journal)
   return {
     name: journal.drill,

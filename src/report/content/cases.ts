@@ -1,6 +1,6 @@
 // The results of a drill's cases, shared by the terminal, HTML, Markdown and JUnit reports.
 import { presentationOf } from '#extensions/registry.ts'
-import type { CaseResult, Journal } from '#schema/journal/journal.ts'
+import { type CaseResult, type Journal, listedCases } from '#schema/journal/journal.ts'
 import { withholdsPass } from '#schema/journal/rules.ts'
 import type { ReportTable } from './content.ts'
 import { resultsOf } from './data-set-rows.ts'
@@ -8,7 +8,7 @@ import { objectivesOf } from './rules.ts'
 
 /** The journals of the cases that ran; the journal itself if it has no cases. */
 export function caseJournals(whole: Journal): readonly Journal[] {
-  return whole.cases?.flatMap(({ journal }) => journal ?? []) ?? [whole]
+  return listedCases(whole)?.flatMap(({ journal }) => journal ?? []) ?? [whole]
 }
 
 export function wasLeftOut(status: CaseResult['status'] | 'error'): status is 'skipped' | 'not-selected' {
@@ -76,7 +76,7 @@ export function caseResultRows(whole: Journal) {
 
 /** The table of cases. It has no rows if the drill has no cases. */
 export function casesTable(whole: Journal): ReportTable {
-  const rows = (whole.cases ?? []).map((result) => {
+  const rows = (listedCases(whole) ?? []).map((result) => {
     const { name, status, journal } = result
     const verdict = wasLeftOut(status) ? 'not tested' : { status }
     if (journal === undefined) return [name, verdict, '', '', describeCase(result)]

@@ -152,14 +152,27 @@ export function unselectedCases(cases: readonly CaseResult[]): readonly string[]
   })
 }
 
+function describeUnmeasured({ verdict }: Journal): string {
+  const remedy = verdict === 'fail' ? 'To run it anyway, add' : 'To run it, use'
+  return `The case under load did not run, so the outage and the lost writes were not measured. ${remedy} \`--case under-load\`.`
+}
+
+/** Whether a store has moved in a drill without a case at rest. */
+function lacksComparison({ state, cases, isAtRest }: Journal): boolean {
+  const hasComparison = isAtRest || cases?.some((result) => result.isAtRest && result.journal !== undefined)
+  return state !== undefined && !hasComparison
+}
+
 /**
  * The gaps of a stack, the most important first.
  * @param drills one drill, or those of a suite
  */
 export function gapsOf(...drills: readonly Journal[]): readonly string[] {
-  const journals = drills.flatMap(caseJournals).filter((journal) => !hasNoMeasurements(journal))
-  if (journals.length === 0) return []
+  const journals = drills.flatMap(caseJournals).filter((journal) => !hasNoMeasurements(journal) && !journal.isAtRest)
+  const stopped = drills.filter(({ isAtRest, cases }) => isAtRest && cases !== undefined).map(describeUnmeasured)
+  if (journals.length === 0) return distinct(stopped)
   return distinct([
+    ...stopped,
     ...journals.flatMap(({ stack }) => stack.unbuiltImages ?? []),
     ...missingWrite(journals),
     ...unusedServices(journals[0]!, unexercisedIn(journals)),
@@ -195,6 +208,7 @@ function longestFaultMs({ faults, loadNs }: Journal): number {
 function describeScope(...drills: readonly Journal[]): string | null {
   const journals = drills.flatMap(caseJournals).flatMap(dataSetJournals)
   if (journals.length === 0 || drills.some(({ verdict }) => verdict !== 'pass')) return null
+  if (journals.every(({ isAtRest }) => isAtRest)) return 'The data and the pages were compared at rest, without load.'
   const clients = journals.flatMap((journal) => Object.values(journal.clients))
   const hasReads = clients.some(({ read }) => read.healthyMedianMs !== null)
   const hasWrites = journals.some(({ ackedWrites }) => ackedWrites > 0)
@@ -212,6 +226,7 @@ function describeScope(...drills: readonly Journal[]): string | null {
   const sentences = [clauses.length === 0 ? `${last}.` : `${clauses.join(', ')}, and ${last}.`]
   if (journals.some(({ steps }) => steps.some(({ skipped }) => skipped === failbackSkipped)))
     sentences.push(`The failback was not tested, because ${failbackSkipped}.`)
+  if (journals.some(lacksComparison)) sentences.push('Rows other than those of the load were not compared.')
   const lacksUpdates = hasWrites && journals.every((journal) => journal.stack.writeHosts && !journal.updateCount)
   if (lacksUpdates) sentences.push('Updates were not tested, so a stale cache would go unnoticed.')
   if (journals.some(({ stack }) => stack.effect !== undefined))

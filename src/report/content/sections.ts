@@ -1,5 +1,5 @@
 // The one list of sections that the terminal, Markdown and HTML reports render.
-import type { Journal } from '#schema/journal/journal.ts'
+import { type Journal, listedCases } from '#schema/journal/journal.ts'
 import { featureReports } from '#extensions/registry.ts'
 import { describeTopology } from '#plan/topology/describe-topology.ts'
 import { lostIds } from '../format/format-metrics.ts'
@@ -40,7 +40,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
   )
   const main = worstFirst.flatMap((caseJournal) =>
     diagnosesOf(caseJournal).main.map((summary) =>
-      journal.cases === undefined ? summary : { ...summary, heading: `${caseJournal.case}: ${summary.heading}` },
+      listedCases(journal) === undefined ? summary : { ...summary, heading: `${caseJournal.case}: ${summary.heading}` },
     ),
   )
   const lost = lostIds(journal).slice(0, maxLostWrites).join(', ')

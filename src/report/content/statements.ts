@@ -158,6 +158,7 @@ function describeResult(journal: Journal, result: RuleResult): string {
 
 /** States the RTO and the RPO if they have no objective, because they are worth reporting even without a limit. */
 function withoutLimit(journal: Journal): readonly Statement[] {
+  if (journal.isAtRest) return []
   const objectives = objectivesOf(journal)
   const own = dataSetJournals(journal)
   const statements: Statement[] = []

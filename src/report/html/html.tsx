@@ -1,7 +1,7 @@
 // Renders the report.html of a drill.
 import { gzipSync } from 'node:zlib'
 import type { ComponentChild } from 'preact'
-import type { CaseResult, Journal } from '#schema/journal/journal.ts'
+import { type CaseResult, type Journal, listedCases } from '#schema/journal/journal.ts'
 import { formatCount } from '#schema/values.ts'
 import { caseAnchor, describeCase } from '../content/cases.ts'
 import { mainResultsOf } from '../content/lead.ts'
@@ -23,7 +23,7 @@ import { type OverviewPage, statusOf } from '../overview.ts'
  */
 function logsView(whole: Journal, { timeline }: CaseReport): ComponentChild {
   const json = inlineJson(timeline)
-  const isPlain = whole.cases === undefined
+  const isPlain = listedCases(whole) === undefined
   const text = isPlain ? json : gzipSync(json).toString('base64')
   return (
     <section class="card evidence">
@@ -48,14 +48,15 @@ function casePanel({ journal: whole, cases = [] }: ReportInput, result: CaseResu
 function bodyView(input: ReportInput, page?: OverviewPage): ComponentChild {
   const { journal, cases = [] } = input
   const overview = { id: 'overview', name: 'Overview', status: statusOf(journal) }
-  if (journal.cases === undefined) {
+  const listed = listedCases(journal)
+  if (listed === undefined) {
     const report = caseReport(input)
     return panelsView(
       [{ ...overview, content: drillPanelView(journal, report, logsView(journal, report)) }],
       overview.id,
     )
   }
-  const panels = journal.cases
+  const panels = listed
     .filter(({ status }) => status !== 'not-selected')
     .map((caseResult) => casePanel(input, caseResult, page))
   if (page === undefined) return panelsView(panels, caseAnchor(journal.case!))

@@ -6,7 +6,7 @@ import { z } from 'zod'
 import { logLine } from '#schema/journal/diagnosis.ts'
 import { evidence } from '#schema/record/evidence.ts'
 import { journalSchema } from '#extensions/registry.ts'
-import type { Journal } from '#schema/journal/journal.ts'
+import { type Journal, listedCases } from '#schema/journal/journal.ts'
 import { operation, type Operation } from '#schema/load/operation.ts'
 import { sample } from '#schema/record/sample.ts'
 import { timelineEvent } from '#schema/record/timeline.ts'
@@ -15,7 +15,7 @@ import { displayPath } from '#util/files.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { upgrade } from '#util/stored-file.ts'
 import { journalText } from '#evidence/drill-folder.ts'
-import { caseFolder, checkManifest, type IntegrityResult, writeManifest } from '#evidence/drill-manifest.ts'
+import { caseFolder, checkManifest, copyRecord, type IntegrityResult, writeManifest } from '#evidence/drill-manifest.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
 import type { RecordLines } from '#evidence/record-files.ts'
 import { importJsx } from '../html/bundle.ts'
@@ -140,9 +140,9 @@ async function readRecorded(folder: string) {
 }
 
 /** Reads one case at a time, because a drill can have hundreds. */
-async function readCases(folder: string, { cases = [] }: Journal, integrity: IntegrityResult) {
+async function readCases(folder: string, whole: Journal, integrity: IntegrityResult) {
   const { caseReport } = await importJsx(() => import('../html/timeline-data.ts'))
-  const journals = cases.flatMap(({ journal }) => journal ?? [])
+  const journals = (listedCases(whole) ?? []).flatMap(({ journal }) => journal ?? [])
   const reports: CaseReport[] = []
   for (const journal of journals) {
     const source = caseFolder(folder, journal.case!)
@@ -170,6 +170,8 @@ async function rewriteReports(folder: string, journal: Journal, options: Summary
 
 /** Writes the combined journal, manifest and reports of a drill whose cases have already been saved. */
 export async function saveCombinedResults(folder: string, journal: Journal): Promise<void> {
+  if (listedCases(journal) === undefined && !journal.isAtRest)
+    await copyRecord(caseFolder(folder, journal.case!), folder)
   await writeFile(join(folder, 'journal.json'), journalText(journal))
   await writeManifest(folder)
   await rewriteReports(folder, journal, {})

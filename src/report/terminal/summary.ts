@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { presentationOf, featureReports } from '#extensions/registry.ts'
 import type { SummaryRow } from '#extensions/report.ts'
 import { isStackFrame } from '#judge/measure/services/error-lines.ts'
-import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal/journal.ts'
+import { type CaseResult, dataSetJournals, type Journal, worstVerdict, listedCases } from '#schema/journal/journal.ts'
 import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { plainScreen, type Screen, type Style } from '#world/host/terminal.ts'
 import { describeProviders, suspectOf, wasLeftOut } from '../content/cases.ts'
@@ -276,7 +276,8 @@ function namedRows(
   const first = { level: levelOf(result), label: name }
   if (journal === undefined)
     return [{ ...first, text: toSentence(`It ${status === 'skipped' ? 'was skipped' : 'did not run'}: ${reason}`) }]
-  if (journal.cases !== undefined) return [{ ...first, text: `Of its cases, ${countResults(journal.cases)}.` }]
+  const cases = listedCases(journal)
+  if (cases !== undefined) return [{ ...first, text: `Of its cases, ${countResults(cases)}.` }]
   const [main = { text: 'It has no objective.' }, ...results] = resultRows(journal)
   const rows: Row[] = [{ ...main, ...first }, ...results]
   for (const text of describeFaults(journal)) rows.push({ label: '', text: `Fault: ${text}`, style: 'dim' })
@@ -354,7 +355,8 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
 }
 
 function retryRows(journal: Journal, rerun: string | undefined): readonly Row[] {
-  const { verdict, cases = [] } = journal
+  const { verdict } = journal
+  const cases = listedCases(journal) ?? []
   if (verdict === 'pass' || rerun === undefined) return []
   const [first, second] = cases.filter(({ status }) => status === 'fail' || status === 'unknown')
   if (first === undefined) return [commandRow('Retry', rerun)]
@@ -369,7 +371,8 @@ function retryRows(journal: Journal, rerun: string | undefined): readonly Row[] 
 /** Renders the summary, without a trailing newline. */
 export function renderTerminalSummary(journal: Journal, context: SummaryContext): string {
   const { report, details, files = [], rerun, changed = [], screen = plainScreen } = context
-  const { verdict, title, cases } = journal
+  const { verdict, title } = journal
+  const cases = listedCases(journal)
   const asides = [
     ...featureRows(journal)
       .filter(({ isAside }) => isAside)
@@ -400,8 +403,10 @@ export function renderSuiteSummary(
 ): string {
   const results = runbooks.flatMap(
     (runbook): NamedResult | readonly NamedResult[] =>
-      runbook.journal?.cases?.map((caseResult) => ({ ...caseResult, name: `${runbook.name} ${caseResult.name}` })) ??
-      runbook,
+      listedCases(runbook.journal ?? {})?.map((caseResult) => ({
+        ...caseResult,
+        name: `${runbook.name} ${caseResult.name}`,
+      })) ?? runbook,
   )
   const verdict = worstVerdict(runbooks.map(({ journal }) => journal?.verdict ?? 'error'))
   const rows = [

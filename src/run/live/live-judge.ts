@@ -184,6 +184,10 @@ export class LiveJudge {
     return this.#readOnce('readBeforeStep', (observation, record) => observation.readBeforeStep!(record, step))
   }
 
+  readBeforeEachStep(step: SingleStep): Promise<void> {
+    return this.#readOnce('readBeforeEachStep', (observation, record) => observation.readBeforeEachStep!(record, step))
+  }
+
   readAfterLoad(): Promise<void> {
     return this.#readOnce('readAfterLoad', (observation, record) => observation.readAfterLoad!(record))
   }

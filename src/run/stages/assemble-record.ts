@@ -54,7 +54,13 @@ export async function assembleRecord(
   const appExits = options.exits
     ?.take()
     .map((exit) => ({ container: targetName(exit), atMs: exit.wallMs - originWallMs }))
-  const evidence = { ...outcome.evidence, clocks: before.clocks, restarts, appExits }
+  const evidence = {
+    ...outcome.evidence,
+    clocks: before.clocks,
+    restarts,
+    appExits,
+    stateAtRest: options.case?.stateAtRest,
+  }
   const recordsOf = () => dataSetRecordsOf(run, outcome.finalStates, { ...evidence, ...options.freshWorld?.evidence })
   await options.freshWorld?.observeIfNeeded({ ...shared, ...recordsOf()[0]! })
   return { shared, dataSets: recordsOf(), evidence }

@@ -22,6 +22,8 @@ export interface Inspection extends LoadOutcome, Pick<Repair, 'hasReconnected'> 
 export async function inspect(run: Run, conducted: LoadOutcome): Promise<Inspection> {
   const context = { ...run.options, signal: run.signal }
   const { runbook } = run.options.loaded
+  if (runbook.case?.isAtRest)
+    return { ...conducted, finalStates: [], evidence: { ...conducted.evidence, ...(await returnLostRegions(run)) } }
   const observed = { faults: run.steps.faults, events: run.collector.events, evidence: conducted.evidence }
   const { restarts, ...repair } = await repairApps(context, runbook, observed)
   const outcome = await inspectDataSets(run, { ...conducted, evidence: { ...conducted.evidence, restarts } })

@@ -70,7 +70,18 @@ export async function openDrill(options: DrillOptions, readiness: Readiness): Pr
   const collector = new Collector(world, parts, alsoShown(folder.files, progress.display), redact)
   const { clocks, dataSets: baselines } = readiness
   const run = withSteps({ options, drill, header, folder, live, collector, clocks, baselines }, redact)
-  return { run, collector, world, runbook, redact, originNs, originWallMs, progress, signal }
+  return {
+    run,
+    collector,
+    world,
+    runbook,
+    redact,
+    originNs,
+    originWallMs,
+    progress,
+    signal,
+    followsCaseAtRest: options.case?.stateAtRest !== undefined,
+  }
 }
 
 async function createPlace(

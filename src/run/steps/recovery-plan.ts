@@ -3,7 +3,7 @@ import type { Note } from '#extensions/progress.ts'
 import type { CommandListener } from '#extensions/stack.ts'
 import { redactStep } from '#evidence/redaction.ts'
 import type { CommandStep } from '#schema/record/timeline.ts'
-import { failoverLeaves, leadingLeaves, type LeafStep } from '#schema/runbook/runbook-steps.ts'
+import { failoverLeaves, leadingLeaves, type LeafStep, needsLoad } from '#schema/runbook/runbook-steps.ts'
 import { kindOf, titleOf } from '#schema/runbook/titles.ts'
 import { otherRegions } from '#schema/topology/layout.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
@@ -39,6 +39,7 @@ export async function runRecoveryPlan(
     ? leadingLeaves(runbook).filter(({ step }) => step.hold !== undefined)
     : []
   for (const leaf of failoverLeaves(runbook).filter(({ at }) => omitted.every((other) => other.at !== at))) {
+    if (leaf.step.skipped === needsLoad) continue
     throwIfInterrupted(branch.signal)
     const step = redactStep(leaf.step, redact)
     const title = titleOf(step)

@@ -6,6 +6,7 @@ import {
   type LeafStep,
   mayDisturb,
   methodLeaves,
+  needsLoad,
   rollbackLeaves,
   trafficCommandOf,
 } from '#schema/runbook/runbook-steps.ts'
@@ -207,6 +208,7 @@ export class StepRunner {
   async #perform(leaf: LeafStep, branch: Branch, label?: string): Promise<void> {
     const { listener, collector, redact, progress, runbook } = this.#context
     const { at } = leaf
+    if (leaf.step.skipped === needsLoad) return
     const step = redactStep(leaf.step, redact)
     const skipped = whySkipped(step, runbook)
     throwIfInterrupted(branch.signal)
@@ -216,14 +218,15 @@ export class StepRunner {
     let action = skipped === undefined ? (step.action?.kind ?? null) : null
     const [load] = collector.loads
     const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
-    const leaves = branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook)
+    const listed = branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook)
+    const leaves = listed.filter((other) => other.step.skipped !== needsLoad)
     const number = leaves.findIndex((other) => other.at === at) + 1
     const position = label ?? `step ${number}/${leaves.length}`
     const readStatus = trackStepStatus(step, position, load, collector.clock, latestSample, this.countedAreas)
     const isFirst = this.#firstDisturbedNs === null && !branch.rollingBack && skipped === undefined
     try {
       if (skipped === undefined && !branch.rollingBack && mayDisturb(step)) await this.judge.readBeforeStep(step)
-      if (isFirst) await this.baseline.beforeStep(step, branch.signal)
+      if (isFirst && !runbook.case?.isAtRest) await this.baseline.beforeStep(step, branch.signal)
       listener.began(at)
       if (step.notes !== undefined && skipped === undefined) progress.announce?.(`${title}: ${step.notes}`)
       await progress.step(
@@ -337,6 +340,7 @@ export class StepRunner {
     const { at, step } = leaf
     const { exec, http, start, 'wait-for': awaited } = step
     if (branch.afterPlan !== undefined) await requireReachableTarget(this.scopeOf(at), step, this.faults)
+    if (!branch.rollingBack) await this.judge.readBeforeEachStep(step)
     const traffic = trafficCommandOf(step)
     if (traffic !== undefined) await this.#moveTraffic(leaf, traffic, branch, note)
     if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)

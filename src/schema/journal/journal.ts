@@ -500,6 +500,8 @@ const dataSetJournal = z.object({
   updateCount: z.int().optional(),
   /** Present if the drill has compared an app's pages and files after a failover or a restore. */
   state: stateReport.optional(),
+  /** Set if this is a case at rest. It has no load, so its metrics say nothing. */
+  isAtRest: z.literal(true).optional(),
   /** The disk space of the largest store at the end of the load. It is 0 if none could be measured. */
   largestStoreBytes: z.number(),
   /** The hosts outside the stack that its services tried to reach. */
@@ -562,6 +564,8 @@ const caseOutcome = z.object({
   reason: z.string().optional(),
   /** Present if the topology names the provider of the case's store. */
   provider: providerChoice.optional(),
+  /** Set for the first of the two cases of a move or a restore. */
+  isAtRest: z.literal(true).optional(),
 })
 
 export interface CaseResult extends z.infer<typeof caseOutcome> {
@@ -569,7 +573,7 @@ export interface CaseResult extends z.infer<typeof caseOutcome> {
   journal?: Journal | undefined
 }
 
-/** The metrics describe the first data set of the worst case. The verdict and the rules cover all of them. */
+/** The metrics describe the first data set of the worst case, or of the case under load if the other is at rest. The verdict and the rules cover all of them. */
 export interface Journal extends z.infer<typeof dataSetJournal>, FeatureKeys {
   /** The results of each data set alone; absent if there is only one. */
   dataSets?: Record<string, Journal> | undefined
@@ -577,6 +581,11 @@ export interface Journal extends z.infer<typeof dataSetJournal>, FeatureKeys {
   case?: string | undefined
   /** The cases in the runbook's order; absent if it has none. */
   cases?: CaseResult[] | undefined
+}
+
+/** The cases that a report lists. The two cases of a move or a restore form one result instead. */
+export function listedCases({ cases }: Pick<Journal, 'cases'>): readonly CaseResult[] | undefined {
+  return cases?.[0]?.isAtRest ? undefined : cases
 }
 
 /**

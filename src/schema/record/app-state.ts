@@ -2,6 +2,7 @@
 // record contains the masked text of pages, but neither the contents of a container's files nor their digests.
 import { z } from 'zod'
 import { pageFacts } from '../load/page.ts'
+import { restEvidence } from './manifests.ts'
 import { regionName } from '../topology/sites.ts'
 
 const comparedPage = z.object({
@@ -114,7 +115,7 @@ const stateItem = z.object({
    * are redacted, but untrusted.
    */
   examples: z.object({ missing: z.string(), different: z.string() }).partial().optional(),
-  /** Set for a table whose missing rows were perhaps updated or deleted, by the app or by a command. */
+  /** Only records of 0.1.0 have the next three keys. This one marks a table whose rows may have been updated. */
   mayHaveChanged: z.boolean().optional(),
   /** The number of a table's rows that the user's commands updated or deleted. */
   changedRows: z.int().optional(),
@@ -151,6 +152,8 @@ const stateComparison = z.object({
   loginError: z.string().optional(),
   pages: z.array(comparedPage).readonly(),
   items: z.array(stateItem).readonly(),
+  /** Present in a case at rest. */
+  atRest: restEvidence.optional(),
 })
 export type StateComparison = z.infer<typeof stateComparison>
 
@@ -162,7 +165,7 @@ export const appStateEvidence = z.object({
   collectedMs: z.number().optional(),
   /** True if the app was too slow, or limited the request rate, to collect all pages that it links to. */
   isCutShort: z.boolean().optional(),
-  /** The tables that were too large for all their rows to be compared. */
+  /** Only records of 0.1.0 have the next two keys. These tables were too large for all their rows to be compared. */
   partialTables: z.array(z.string()).readonly().optional(),
   /** The tables in which a command's changes to the newer rows could not be told from those of the app. */
   busyTables: z.array(z.string()).readonly().optional(),

@@ -100,6 +100,8 @@ export const evidence = z.object({
    * Absent if nothing in this drill takes over from the original containers or stores, so no state can be left behind.
    */
   appState: appStateEvidence.optional(),
+  /** In the case under load, the comparison of the case at rest before it, so that one inventory covers both. */
+  stateAtRest: appStateEvidence.optional(),
   /** The disk space of the largest store at the end of the load; 0 if none could be measured. */
   largestStoreBytes: z.number().optional(),
   effects: effectEvidence.optional(),

@@ -48,3 +48,36 @@ export const comparedFolder = z.object({
   examples: z.object({ missing: z.string(), different: z.string(), added: z.string() }).partial(),
 })
 export type ComparedFolder = z.infer<typeof comparedFolder>
+
+/** The data of one container that served before the loss. */
+const comparedHolder = z.object({
+  holder: z.string(),
+  /** Absent unless it is a store that firedrill can list. */
+  store: comparedStore.optional(),
+  folders: z.array(comparedFolder).readonly().optional(),
+  /** The reasons why a manifest could not be taken. */
+  storeError: z.string().optional(),
+  filesError: z.string().optional(),
+})
+export type ComparedHolder = z.infer<typeof comparedHolder>
+
+const comparedHolders = z.array(comparedHolder).readonly()
+
+/** The comparisons of a case at rest. Each is absent if the case did not reach it. */
+export const restEvidence = z.object({
+  /** Two manifests from before the loss. Whatever differs has changed although the app was held still. */
+  whileHeld: comparedHolders.optional(),
+  /** The last manifest before the loss, and one from before the restore. It must differ. */
+  beforeRestore: comparedHolders.optional(),
+  /** The last manifest before the loss, and that of the successors. */
+  afterMove: comparedHolders.optional(),
+  /** Set if an app or a job could work on the successors before that manifest. */
+  hasAppRun: z.boolean().optional(),
+  /** The successors before and after the commands that followed the app's start. */
+  aroundCommands: comparedHolders.optional(),
+  /** The parts whose replica, dump or copy did not become current, as `SERVICE` or `SERVICE:PATH`. */
+  staleTransfers: z.array(z.object({ location: z.string(), reason: z.string() })).readonly(),
+  /** Set if the successors write files of their own, which a copy does not replace. */
+  hasMergedFiles: z.boolean().optional(),
+})
+export type RestEvidence = z.infer<typeof restEvidence>

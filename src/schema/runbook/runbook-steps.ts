@@ -8,6 +8,9 @@ export type Path = readonly (string | number)[]
 /** The reason of the steps that a user has skipped with this option. */
 export const failbackSkipped = 'the drill ran with --skip-failback'
 
+/** The reason of the steps that a case at rest leaves out. No output lists them. */
+export const needsLoad = 'the case has no load'
+
 /** Formats a path as `method[3].parallel[0][1]`. */
 export function formatPath(path: Path): string {
   return path.reduce<string>(
@@ -101,7 +104,8 @@ export function alertLeaves(runbook: Runbook): readonly LeafStep[] {
   }
   const isProbe = ({ step }: LeafStep): boolean =>
     (step['wait-for']?.http ?? step['wait-for']?.prometheus) !== undefined && step.verifies === undefined
-  return [...leadingLeaves(runbook).filter(isProbe), ...leaves.filter(isProbe).filter(followsFault)]
+  const ofPlan = leadingLeaves(runbook).filter(({ step }) => step.skipped === undefined)
+  return [...ofPlan.filter(isProbe), ...leaves.filter(isProbe).filter(followsFault)]
 }
 
 export function trafficCommandOf({

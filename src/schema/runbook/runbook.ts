@@ -444,6 +444,10 @@ export const runbookFile = z.strictObject({
     description:
       'Limits that are checked continuously. If one is exceeded, the drill stops, rolls back, heals all faults and fails.',
   }),
+  'at-rest': z.boolean().optional().meta({
+    description:
+      'Whether a failover to a generated region, or a restore, is first rehearsed without load, to compare all data. The runbook then has the cases `at-rest` and `under-load`. Default: true for a restore.',
+  }),
   ...stepsShape(anyFault),
   failover: stepList(stepOf({ ...failoverKeys, 'wait-for': waitKey }, failoverKinds))
     .optional()
@@ -463,6 +467,8 @@ const loadedCase = z.object({
   ...caseLabels,
   /** The defects that give only a warning in this case. If it is set, the journal names the defect of each failure. */
   accepts: z.array(z.string()).optional(),
+  /** Set for a case that has no load, and compares the data instead. It shares its steps with the next case. */
+  isAtRest: z.literal(true).optional(),
 })
 
 /** A runbook after loading, with all defaults filled in. */
@@ -491,6 +497,8 @@ export const runbook = runbookFile.omit({ stacks: true, advice: true }).extend({
         firstStep: z.int(),
         stepCount: z.int(),
         isSelected: z.boolean(),
+        /** Whether the user has selected the case by its name. */
+        isNamed: z.boolean().optional(),
         provider: providerChoice.optional(),
         /** The reason why the stack cannot run this case. */
         skipped: z.string().optional(),

@@ -9,7 +9,7 @@ import { describeBusyMachine } from '#report/format/format.ts'
 import { impactsOf } from '#report/content/impacts.ts'
 import { steeringCaveats } from '#report/content/steering.ts'
 import { symptom } from '#schema/journal/client-library.ts'
-import { type CaseResult, type Journal, verdicts } from '#schema/journal/journal.ts'
+import { type CaseResult, type Journal, verdicts, listedCases } from '#schema/journal/journal.ts'
 import { appSpeed, describeLoweredRate } from '#schema/runbook/calibration.ts'
 import { withVersion } from '#schema/migrations/index.ts'
 import { entryName } from '#schema/names.ts'
@@ -125,7 +125,7 @@ export function runOf(journal: Journal, writePath?: WritePath): Run {
   const values = Object.entries(metrics).map(([name, { measure }]) => [name, measure(journal, writePath)] as const)
   const applicable = Object.fromEntries(values.filter(([, value]) => value !== notApplicable))
   const environment = describeEnvironment(journal)
-  const cases = journal.cases?.map(outcomeOf)
+  const cases = listedCases(journal)?.map(outcomeOf)
   return { verdict, drill, seed, speed, durationMs, environment, problems, metrics: applicable, cases }
 }
 

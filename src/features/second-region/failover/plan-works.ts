@@ -106,6 +106,7 @@ export const planWorks: Rule<Input> = {
   summary:
     'Every step of the recovery plan succeeds. The old primary then no longer runs, the replicas are promoted and would remain so after a restart, the copies have stopped, and the users have moved.',
   remedy: 'Correct the step in `recovery-plan.yaml`, or add the missing one.',
+  appliesAtRest: true,
   excusedBy: [],
   isIndependentOfLoad: true,
   presentation: { isRootCause: true },

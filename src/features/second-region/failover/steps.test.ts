@@ -9,7 +9,6 @@ import { loadRunbook, type ValidateOptions } from '#plan/runbook/validate.ts'
 import { loadTopology } from '#plan/topology/topology-file.ts'
 import { redactRunbook, runbookRedactor } from '#evidence/redaction.ts'
 import { loadDefinition } from '#compose/load/definition.ts'
-import type { ComposeTopology } from '#compose/topology.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
 

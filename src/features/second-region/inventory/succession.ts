@@ -9,6 +9,7 @@ import { dumpFolder } from '../generation/generate.ts'
 import { ReplicatedStore } from '../operator/replicas.ts'
 import { readPrimaryRegion } from '../operator/state.ts'
 import { maxDataAgeMs, type SecondRegion } from '../topology.ts'
+import { failoverOf } from './recovery.ts'
 import { observeTransfer, transferOfFiles, transferOfStore } from './transfers.ts'
 
 /** Returns the store with its transfer, and then each table whose rows the successor lacks. */
@@ -75,5 +76,6 @@ function successionOf(world: ComposeWorld, secondRegion: SecondRegion, { signal 
 export async function observeTransfers(scope: ObserverScope): Promise<Observation | undefined> {
   const world = scope.world as ComposeWorld
   const { secondRegion } = world.topology
-  return secondRegion && observeState(scope, successionOf(world, secondRegion, scope))
+  if (secondRegion === undefined) return undefined
+  return observeState(scope, successionOf(world, secondRegion, scope), scope.runbook.failover ? failoverOf : undefined)
 }

@@ -5,6 +5,8 @@ import { convergeOverrides } from '#world/steering/traffic.ts'
 import { keepStopped, liftFence } from '#world/fence.ts'
 import { backlogReply } from '#schema/load/effect.ts'
 import type { StandbyFailure } from '../evidence.ts'
+import { locationOf } from '#schema/record/app-state.ts'
+import type { RestEvidence } from '#schema/record/manifests.ts'
 import type { CommandStep } from '#schema/record/timeline.ts'
 import { regionA, regionB, type SecondRegion } from '../topology.ts'
 import type { Region } from '#schema/topology/sites.ts'
@@ -17,8 +19,9 @@ import type { ComposeWorld } from '#compose/health.ts'
 import { StartFailed, startStopped } from '#compose/start/start-order.ts'
 import { dataSetName } from '#compose/load/steering.ts'
 import type { Instance } from '#compose/topology.ts'
+import { runIn } from '#compose/run-in.ts'
 import { copierOf, dumperOf, pointWriterAt, writerOf } from '../generation/generate.ts'
-import { instanceIn, ReplicatedStore, runIn } from './replicas.ts'
+import { instanceIn, ReplicatedStore } from './replicas.ts'
 import { readStandbyFailure } from '../standby/observer.ts'
 import { readPrimaryRegion, readServingRegions, readStandbyState, writeStandbyState } from './state.ts'
 
@@ -76,6 +79,31 @@ export class RegionOperator {
     await this.#listener.onSend?.(dataSetName, to)
     await this.#switchOver(from, to)
     this.#listener.report(`region ${to} is the primary`)
+  }
+
+  /** Brings every write and file of region a to region b. Returns the transfers that failed. */
+  async makeStandbyCurrent(): Promise<RestEvidence['staleTransfers']> {
+    const { pattern, replicated, copies } = this.#plan
+    const stale: RestEvidence['staleTransfers'][number][] = []
+    const attempt = (locations: readonly string[], work: Promise<void>): Promise<void> =>
+      work.catch((error: unknown) => {
+        throwIfInterrupted(this.#signal)
+        stale.push(...locations.map((location) => ({ location, reason: messageOf(error) })))
+      })
+    // A dump that is in progress may have begun before the last write.
+    const dumpAgain = async (): Promise<void> => {
+      await this.#stop(this.#named(replicated.map(dumperOf)), 0)
+      await this.#startDumping()
+    }
+    const ofStores =
+      pattern === 'backup'
+        ? [attempt(replicated, dumpAgain())]
+        : this.#stores.map((store) => attempt([store.name], store.catchUp(regionA, regionB)))
+    const ofFiles = [...Map.groupBy(copies, ({ service }) => service)].map(([service, own]) =>
+      attempt(own.map(locationOf), this.#copyNow(regionB, [service])),
+    )
+    await settleAllOrThrow([...ofStores, ...ofFiles])
+    return stale
   }
 
   async #findOutages(): Promise<readonly string[]> {

@@ -16,6 +16,7 @@ import { quoteOutput } from '#util/quoted-output.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { Definition } from '#compose/load/definition.ts'
 import { type ComposeWorld, findContainer } from '#compose/health.ts'
+import { runIn } from '#compose/run-in.ts'
 import { findOwnPaths } from '#compose/state/store-mounts.ts'
 import type { Instance } from '#compose/topology.ts'
 import type { ReplicaRemnant } from '../evidence.ts'
@@ -29,20 +30,6 @@ const optionsFileMode = 0o666
 /** The container that runs one of the user's services in a region. */
 export function instanceIn({ topology }: ComposeWorld, region: Region, name: string): Instance {
   return topology.instances.find(({ service }) => service === (region === regionA ? name : twinOf(name)))!
-}
-
-/** Returns the trimmed standard output. @throws EnvironmentError with the end of the output if the command fails */
-export async function runIn(
-  world: ComposeWorld,
-  instance: Instance,
-  argv: readonly string[],
-  variables = {},
-): Promise<string> {
-  const assignments = Object.entries(variables).map((pair) => pair.join('='))
-  const { exitCode, stdout, stderr } = await world.exec(instance, argv, undefined, assignments)
-  if (exitCode === 0) return stdout.trim()
-  const output = lastLines(world.redact(stderr || stdout), 3)
-  throw new EnvironmentError(`${argv[0]} failed in ${instance.service}: ${quoteOutput(output)}`)
 }
 
 const errorsOf = (attempt: Promise<unknown>): Promise<readonly string[]> =>

@@ -99,7 +99,7 @@ export async function observeStandby(scope: ObserverScope): Promise<Observation 
     read,
     readBeforeStep: () => read().finally(() => (isUndisturbed = false)),
     async readBeforeMethod() {
-      if (secondRegion.pattern === 'active-passive')
+      if (secondRegion.pattern === 'active-passive' && !scope.runbook.case?.isAtRest)
         await scope.progress.step(`Watch region ${regionB} for background work`, (note) =>
           waitUntil(watchIdleStandby, idleWatchMs, scope.signal, note, pollMs),
         )

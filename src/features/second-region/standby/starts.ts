@@ -49,6 +49,7 @@ export const standbyStarts: Rule<Input> = {
   kind: 'liveness',
   summary: 'If the second region runs the app, each of its services starts and keeps running until the first fault.',
   remedy: 'Move the writes of its startup to `setup`, or use the pattern `pilot-light`.',
+  appliesAtRest: true,
   excusedBy: [],
   isIndependentOfLoad: true,
   presentation: { topics: [] },

@@ -19,6 +19,14 @@ export interface Assessment {
   readonly missingStep?: string | undefined
   /** Set for a worker that a step could verify. */
   readonly lacksProof?: true | undefined
+  /** Set if it follows from the manifests, so that no other rule reports it. */
+  readonly isExact?: true
+}
+
+export interface AssessedItem extends StateItem {
+  readonly assessment: Assessment
+  /** Set for a `table` that is only a definition, such as a procedure. */
+  readonly isDefinition?: boolean
 }
 
 const verified = (evidence: string): Assessment => ({ state: 'verified', evidence })

@@ -3,12 +3,13 @@ import { type PartState, partStates } from '#schema/journal/state.ts'
 import { isEmptyFolder, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { formatCount } from '#schema/values.ts'
 import type { Drill } from '../measure.ts'
-import type { Assessment } from './assess.ts'
-import type { AssessedItem, Move } from './state.ts'
+import type { AssessedItem, Assessment } from './assess.ts'
+import { measureEarlierMoves, type Move } from './state.ts'
 import type { OpenPart } from './suggestion.ts'
 
 export interface Part extends OpenPart, Assessment {
   readonly state: PartState
+  readonly item: AssessedItem
 }
 
 /** Why a part that stayed behind may matter, although no page names one of its files. */
@@ -43,13 +44,14 @@ const kindOrder: readonly StateItem['kind'][] = ['store', 'table', 'files', 'ser
 
 /** Returns one part for each location, with its worst state in any move. The worst parts come first. */
 export function takeInventory(drill: Drill): readonly Part[] {
-  const filled = drill.moves.flatMap(({ items }) => items.filter(({ files }) => files !== undefined && files.total > 0))
+  const moves = [...measureEarlierMoves(drill.context), ...drill.moves]
+  const filled = moves.flatMap(({ items }) => items.filter(({ files }) => files !== undefined && files.total > 0))
   // A move says nothing about an empty folder, so another move in which it had files decides.
   const isTelling = (item: StateItem): boolean =>
     !isEmptyFolder(item) || filled.every((other) => locationOf(other) !== locationOf(item))
-  const parts = drill.moves.flatMap((move) =>
+  const parts = moves.flatMap((move) =>
     move.items.filter(isTelling).flatMap((item) => {
-      const { state, evidence, ...rest } = withSymptoms(item, move, drill)
+      const { state, evidence, ...rest } = { ...item.assessment, ...withSymptoms(item, move, drill) }
       const when = move.command === 'failback' ? 'in the failback, ' : ''
       return state === 'incidental'
         ? []
@@ -65,7 +67,9 @@ export function takeInventory(drill: Drill): readonly Part[] {
 /** The parts that keep a drill from passing until the topology or the recovery plan provides for them. */
 export function openPartsOf(parts: readonly Part[]): readonly Part[] {
   // Other rules report a database that has lost its writes, and a successor that does not recover.
-  const isJudgedElsewhere = ({ item, state, missingStep }: Part): boolean =>
-    item.isDatabase ? missingStep === undefined : item.kind === 'service' && item.successor !== null && state === 'lost'
+  const isJudgedElsewhere = ({ item, state, missingStep, isExact }: Part): boolean =>
+    item.isDatabase
+      ? missingStep === undefined && !isExact
+      : item.kind === 'service' && item.successor !== null && state === 'lost'
   return parts.filter((part) => ['lost', 'unverified'].includes(part.state) && !isJudgedElsewhere(part))
 }

@@ -50,7 +50,7 @@ function suggest(part: Part, topology: Topology, transfers: TransferSettings): r
       { list: 'tables', name: item.path!, comment: `only if its rows may change or be lost; otherwise ${remedy}` },
     ]
   }
-  if (item.stoppedSuccessor !== undefined) return []
+  if (item.stoppedSuccessor !== undefined || item.isDatabase) return []
   if (isEmptyFolder(item)) return suggestForEmptyFolder(part)
   if (item.kind !== 'files' && item.successor === null)
     return [suggestAccepting(location, 'only if the app can do without it; otherwise run it in every region')]

@@ -1,13 +1,10 @@
 // Determines what an app has lost in each move (a failover, failback or restore), and which of the state that was left
 // behind explains the loss.
-import { type ComparedPage, locationOf, type StateComparison, type StateItem } from '#schema/record/app-state.ts'
+import { type ComparedPage, locationOf, type StateComparison } from '#schema/record/app-state.ts'
 import type { History } from '../history/history.ts'
 import { type JudgedPage, judgePages } from '../pages/after-move.ts'
-import { type Assessment, assessItem, isDisposable } from './assess.ts'
-
-export interface AssessedItem extends StateItem {
-  readonly assessment: Assessment
-}
+import { type AssessedItem, assessItem, isDisposable } from './assess.ts'
+import { assessAtRest } from './manifests.ts'
 
 export interface Move extends StateComparison {
   readonly items: readonly AssessedItem[]
@@ -31,12 +28,18 @@ export interface Move extends StateComparison {
 function measureMove(comparison: StateComparison, next: StateComparison | undefined, history: History): Move {
   const { broken, unanswered, loggedOut } = judgePages(comparison.pages, next?.pages)
 
-  const items = comparison.items.map((item) => ({ ...item, assessment: assessItem(item, history) }))
+  const { atRest } = comparison
+  const items = comparison.items.flatMap((item): readonly AssessedItem[] =>
+    atRest ? assessAtRest(item, atRest, history) : [{ ...item, assessment: assessItem(item, history) }],
+  )
   const needed = items.filter((item) => broken.some(({ namedFolders }) => namedFolders?.includes(locationOf(item))))
   const isConclusive = comparison.isServing || needed.length > 0
   const leftBehind = items.filter(
     (item) =>
-      item.assessment.state !== 'verified' && !item.isDatabase && !(item.place === 'container' && isDisposable(item)),
+      item.assessment.state !== 'verified' &&
+      !(item.assessment.isExact && item.assessment.state === 'incidental') &&
+      !item.isDatabase &&
+      !(item.place === 'container' && isDisposable(item)),
   )
   const isUnexplained = broken.some(({ namedFolders }) => !namedFolders) || unanswered.length > 0 || !isConclusive
   // Suspect no other state if the database has lost its earlier rows, which alone explains any broken page.
@@ -51,4 +54,10 @@ function measureMove(comparison: StateComparison, next: StateComparison | undefi
 export function measureMoves(history: History): readonly Move[] {
   const comparisons = history.record.evidence.appState?.comparisons ?? []
   return comparisons.map((comparison, index) => measureMove(comparison, comparisons[index + 1], history))
+}
+
+/** The move of the case at rest that preceded this one under load. */
+export function measureEarlierMoves(history: History): readonly Move[] {
+  const comparisons = history.record.evidence.stateAtRest?.comparisons ?? []
+  return comparisons.map((comparison) => measureMove(comparison, undefined, history))
 }

@@ -1,0 +1,211 @@
+// Holds the app still during a case at rest, and takes a manifest at each of the moments that the judge compares.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Observation, ObserverScope } from '#extensions/observer.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import type { Evidence } from '#schema/record/evidence.ts'
+import type { RestEvidence } from '#schema/record/manifests.ts'
+import type { SingleStep } from '#schema/runbook/runbook.ts'
+import { injectsMainFault, methodLeaves } from '#schema/runbook/runbook-steps.ts'
+import { type ComposeWorld, findContainer } from '../health.ts'
+import type { Definition } from '../load/definition.ts'
+import type { Instance } from '../topology.ts'
+import { HeldApps } from './held-apps.ts'
+import { type Holders, statedPathsOf, type Succession } from './inventory.ts'
+import { canListStore } from './manifest/stores.ts'
+import type { Recovery } from './recovery.ts'
+import { compareStackManifests, type HeldData, type StackManifest, takeStackManifest } from './stack-manifest.ts'
+
+/** The inventory and the pages, which a case at rest shares with other drills. */
+export interface StateComparer {
+  /** Runs the work after all earlier work, and records its error. */
+  attempt(work: () => Promise<void>): Promise<Evidence>
+  listHolders(record: DrillRecord): Promise<Holders>
+  /** @param mayServe false if the app cannot be expected to work, so that it is not waited for */
+  compareAtRest(record: DrillRecord, atRest: RestEvidence, options: Readonly<{ mayServe: boolean }>): Promise<void>
+}
+
+export interface RestScene {
+  readonly world: ComposeWorld
+  readonly scope: ObserverScope
+  readonly definition: Definition
+  readonly succession: Succession
+  readonly recovery: Recovery
+  readonly state: StateComparer
+}
+
+const isCommand = ({ exec, http, manual }: SingleStep): boolean => (exec ?? http ?? manual) !== undefined
+const isNamed = ({ service, source }: Instance, name = ''): boolean => [service, source].includes(name.split('.')[0]!)
+
+function urlOf({ settings: { dependencies, workload } }: Definition, { source, role }: Instance): string | undefined {
+  const ofMember = typeof workload === 'string' ? workload : workload.verify?.url
+  const url = dependencies[source]?.url ?? (role === 'replica' ? ofMember : undefined)
+  return url !== undefined && canListStore(url) ? url : undefined
+}
+
+export class RestObservation implements Observation {
+  readonly #scene: RestScene
+  readonly #held: HeldApps
+  #scratch = ''
+  #data: readonly HeldData[] = []
+  #evidence: RestEvidence
+  /** The manifest from the start of the hold. Undefined once a command may have changed the data. */
+  #first: StackManifest | undefined
+  #beforeLoss: StackManifest | undefined
+  #beforeCommands: StackManifest | undefined
+  #isLost = false
+  #isReleased = false
+
+  constructor(scene: RestScene) {
+    this.#scene = scene
+    this.#held = new HeldApps(scene.world, scene.definition, scene.scope.runbook)
+    this.#evidence = { staleTransfers: [], hasMergedFiles: scene.recovery.hasMergedFiles }
+  }
+
+  readBeforeMethod(record: DrillRecord): Promise<Evidence> {
+    const { state, scope, definition, succession, recovery } = this.#scene
+    return state.attempt(async () => {
+      this.#scratch = await mkdtemp(join(tmpdir(), 'firedrill-manifests-'))
+      this.#data = [...(await state.listHolders(record))].map(([holder, storage]) => {
+        const own = storage.listing === undefined ? [] : storage.mounts.filter(({ place }) => place !== 'shared')
+        const name = succession.namesIn(definition)(holder)[0]!
+        const volumes = own.filter(({ place }) => place !== 'container').map(({ path }) => path)
+        const folders = [...new Set([...volumes, ...statedPathsOf(definition, succession, name)])]
+        return { holder, url: urlOf(definition, holder), mounts: own.map(({ path }) => path), folders }
+      })
+      await scope.progress.step('Hold the app still, and take a manifest', async () => {
+        await this.#held.hold()
+        this.#first = await this.#takeOfHolders()
+      })
+      const steps = methodLeaves(scope.runbook).map(({ step }) => step)
+      // A step that runs in parallel with the loss must not have to wait for the manifest.
+      if (recovery.makeCurrent !== undefined && !steps.slice(0, steps.findIndex(injectsMainFault)).some(isCommand))
+        await this.#prepareLoss()
+    })
+  }
+
+  readBeforeEachStep(record: DrillRecord, step: SingleStep): Promise<Evidence> {
+    return this.#scene.state.attempt(async () => {
+      if (this.#isLost) return this.#beforeRecoveryStep(record, step)
+      if (injectsMainFault(step)) {
+        if (this.#beforeLoss === undefined) await this.#prepareLoss()
+        this.#isLost = true
+      } else if (isCommand(step)) {
+        this.#first = undefined
+        if (this.#needsApp(step)) await this.#held.release()
+      }
+    })
+  }
+
+  readAfterLoad(record: DrillRecord): Promise<Evidence> {
+    const { state, scope, recovery } = this.#scene
+    return state.attempt(async () => {
+      if (this.#evidence.afterMove === undefined) await this.#compareSuccessors(record)
+      const earlier = this.#beforeCommands
+      if (earlier !== undefined)
+        await scope.progress.step("Compare the data after the commands that followed the app's start", async () => {
+          const aroundCommands = await this.#compare(earlier, await this.#takeOfSuccessors(record))
+          this.#evidence = { ...this.#evidence, aroundCommands }
+        })
+      await this.#release(record)
+      const mayServe = await recovery.areStoresReady(record)
+      await scope.progress.step('Let the app start, and compare its pages', () =>
+        state.compareAtRest(record, this.#evidence, { mayServe }),
+      )
+    })
+  }
+
+  async stop(): Promise<void> {
+    if (this.#scratch !== '') await rm(this.#scratch, { recursive: true, force: true })
+    await this.#held.release()
+  }
+
+  async #prepareLoss(): Promise<void> {
+    const { scope, recovery } = this.#scene
+    await scope.progress.step('Wait until the transfers are current, and take a manifest', async () => {
+      await this.#held.hold()
+      const first = this.#first ?? (await this.#takeOfHolders())
+      const stale = (await recovery.makeCurrent?.()) ?? []
+      const staleTransfers = stale.map(({ location, reason }) => ({ location, reason: scope.redact(reason) }))
+      this.#beforeLoss = await this.#takeOfHolders()
+      this.#evidence = { ...this.#evidence, staleTransfers, whileHeld: await this.#compare(first, this.#beforeLoss) }
+    })
+  }
+
+  /** Whether a step starts an app or a job, or may need one that is held. A restore runs in a copy of its container. */
+  #needsApp({ start, exec, http, 'wait-for': awaited }: SingleStep): boolean {
+    if (http !== undefined || awaited?.http !== undefined) return true
+    const jobs = this.#scene.world.topology.instances.filter(({ role }) => role === 'job')
+    const names = start?.services ?? (exec === undefined || exec.restore ? [] : [exec.in])
+    return [...this.#held.apps, ...jobs].some((app) => names.some((name) => isNamed(app, name)))
+  }
+
+  async #beforeRecoveryStep(record: DrillRecord, step: SingleStep): Promise<void> {
+    if (step.exec?.restore && this.#evidence.beforeRestore === undefined) await this.#checkLoss(record)
+    if (!this.#isReleased && this.#needsApp(step)) {
+      if (await this.#scene.recovery.areStoresReady(record)) await this.#compareSuccessors(record)
+      await this.#release(record)
+    }
+    if (isCommand(step) && this.#evidence.afterMove !== undefined)
+      this.#beforeCommands ??= await this.#takeOfSuccessors(record)
+  }
+
+  /** A store that is stopped cannot be listed. The proof of its fault has to suffice. */
+  async #checkLoss(record: DrillRecord): Promise<void> {
+    const stores = [...(await this.#findSuccessors(record))].filter(([{ url }]) => url !== undefined)
+    const beforeRestore = await this.#compare(this.#beforeLoss!, await this.#take(new Map(stores)))
+    this.#evidence = { ...this.#evidence, beforeRestore }
+  }
+
+  async #compareSuccessors(record: DrillRecord): Promise<void> {
+    const { scope, recovery } = this.#scene
+    await scope.progress.step('Compare the data', async () => {
+      const successors = await this.#findSuccessors(record)
+      for (const [{ url }, server] of successors) if (url !== undefined) await recovery.waitForStore?.(server, url)
+      const running = await this.#held.findInState('running', this.#survivingApps(record))
+      const afterMove = await this.#compare(this.#beforeLoss!, await this.#take(successors))
+      this.#evidence = { ...this.#evidence, afterMove, hasAppRun: this.#isReleased || running.length > 0 }
+    })
+  }
+
+  /** The apps of a lost region stay paused, like those that a fence has frozen. */
+  #survivingApps(record: DrillRecord): readonly Instance[] {
+    return this.#held.apps.filter((app) => !this.#scene.recovery.isInLostRegion(app, record))
+  }
+
+  async #release(record: DrillRecord): Promise<void> {
+    this.#isReleased = true
+    await this.#held.release(this.#survivingApps(record))
+  }
+
+  /** Omits a store whose successor does not run. The inventory reports that. */
+  async #findSuccessors(record: DrillRecord): Promise<ReadonlyMap<HeldData, Instance>> {
+    const { world, recovery } = this.#scene
+    const containers = await world.containers()
+    const pairs = this.#data.flatMap((data) => {
+      const successor = recovery.successorOf(data.holder, record)
+      if (successor === undefined) return []
+      const canBeListed = data.url === undefined || findContainer(containers, successor)?.state === 'running'
+      return canBeListed ? [[data, successor] as const] : []
+    })
+    return new Map(pairs)
+  }
+
+  #takeOfHolders(): Promise<StackManifest> {
+    return this.#take(new Map(this.#data.map((data) => [data, data.holder])))
+  }
+
+  async #takeOfSuccessors(record: DrillRecord): Promise<StackManifest> {
+    return this.#take(await this.#findSuccessors(record))
+  }
+
+  #take(places: ReadonlyMap<HeldData, Instance>): Promise<StackManifest> {
+    const { world, scope } = this.#scene
+    return takeStackManifest({ world, scratch: this.#scratch, redact: scope.redact, signal: scope.signal }, places)
+  }
+
+  #compare(before: StackManifest, after: StackManifest): ReturnType<typeof compareStackManifests> {
+    return compareStackManifests(before, after, this.#scene.scope.redact)
+  }
+}

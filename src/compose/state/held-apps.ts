@@ -1,0 +1,58 @@
+// Pauses the apps and workers during a case at rest, so that the data stands still.
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
+import { type ComposeWorld, findContainer } from '../health.ts'
+import { writableSourcesOf } from '../load/compose-model.ts'
+import type { Definition } from '../load/definition.ts'
+import { configurationOf } from '../load/recognize.ts'
+import type { Instance } from '../topology.ts'
+import { isStore } from './inventory.ts'
+
+/**
+ * Whether a service may have to keep running until the backup is current: the runbook stops it before the restore, or
+ * it can write to a place that survives the loss. If it does change the data, the two manifests before the loss differ.
+ */
+function mayBeBackupJob(instance: Instance, { outline, settings, topology }: Definition, runbook: Runbook): boolean {
+  const steps = methodLeaves(runbook).map(({ step }) => step)
+  if (!steps.some(({ exec }) => exec?.restore) || topology.workloadHosts?.includes(instance.service)) return false
+  const service = outline.services.get(instance.source)!
+  const places = [...writableSourcesOf(service), ...configurationOf(service).split(/[^\w.-]+/)]
+  const targets = steps.flatMap(({ fault }) => (fault?.background ? fault.target.split(/[\s,.]+/) : []))
+  return targets.includes(instance.service) || settings.outside.some((name) => places.includes(name))
+}
+
+export class HeldApps {
+  readonly #world: ComposeWorld
+  /** The user's services in the regions, apart from the stores and the backup jobs. */
+  readonly apps: readonly Instance[]
+
+  constructor(world: ComposeWorld, definition: Definition, runbook: Runbook) {
+    this.#world = world
+    const { instances, dependencies = [] } = world.topology
+    const servesStore = ({ networkOwner }: Instance): boolean =>
+      instances.some((other) => other.service === networkOwner && isStore(other))
+    // A health check of a store may need its pooler, but a pooler writes nothing on its own.
+    const isStated = ({ service }: Instance): boolean => dependencies.some((other) => other.service === service)
+    this.apps = instances.filter(
+      (instance) =>
+        instance.site !== null &&
+        !instance.isGenerated &&
+        !servesStore(instance) &&
+        (!isStated(instance) || world.topology.apps?.includes(instance.service) === true) &&
+        !mayBeBackupJob(instance, definition, runbook),
+    )
+  }
+
+  async findInState(state: 'running' | 'paused', among = this.apps): Promise<readonly Instance[]> {
+    const containers = await this.#world.containers()
+    return among.filter((app) => findContainer(containers, app)?.state === state)
+  }
+
+  async hold(): Promise<void> {
+    await this.#world.pause(await this.findInState('running'))
+  }
+
+  async release(among = this.apps): Promise<void> {
+    await this.#world.unpause(await this.findInState('paused', among))
+  }
+}
