@@ -10,9 +10,10 @@ export async function runIn(
   instance: Instance,
   argv: readonly string[],
   variables = {},
+  limitMs?: number,
 ): Promise<string> {
   const assignments = Object.entries(variables).map((pair) => pair.join('='))
-  const { exitCode, stdout, stderr } = await world.exec(instance, argv, undefined, assignments)
+  const { exitCode, stdout, stderr } = await world.exec(instance, argv, limitMs, assignments)
   if (exitCode === 0) return stdout.trim()
   const output = lastLines(world.redact(stderr || stdout), 3)
   throw new EnvironmentError(`${argv[0]} failed in ${instance.service}: ${quoteOutput(output)}`)

@@ -16,6 +16,7 @@ import { type Holders, statedPathsOf, type Succession } from './inventory.ts'
 import { canListStore } from './manifest/stores.ts'
 import type { Recovery } from './recovery.ts'
 import { compareStackManifests, type HeldData, type StackManifest, takeStackManifest } from './stack-manifest.ts'
+import { urlOfStore } from './store-mounts.ts'
 
 /** The inventory and the pages, which a case at rest shares with other drills. */
 export interface StateComparer {
@@ -38,9 +39,8 @@ export interface RestScene {
 const isCommand = ({ exec, http, manual }: SingleStep): boolean => (exec ?? http ?? manual) !== undefined
 const isNamed = ({ service, source }: Instance, name = ''): boolean => [service, source].includes(name.split('.')[0]!)
 
-function urlOf({ settings: { dependencies, workload } }: Definition, { source, role }: Instance): string | undefined {
-  const ofMember = typeof workload === 'string' ? workload : workload.verify?.url
-  const url = dependencies[source]?.url ?? (role === 'replica' ? ofMember : undefined)
+function listableUrlOf(definition: Definition, instance: Instance): string | undefined {
+  const url = urlOfStore(definition, instance)
   return url !== undefined && canListStore(url) ? url : undefined
 }
 
@@ -68,11 +68,11 @@ export class RestObservation implements Observation {
     return state.attempt(async () => {
       this.#scratch = await mkdtemp(join(tmpdir(), 'firedrill-manifests-'))
       this.#data = [...(await state.listHolders(record))].map(([holder, storage]) => {
-        const own = storage.listing === undefined ? [] : storage.mounts.filter(({ place }) => place !== 'shared')
+        const own = storage.mounts.filter(({ place }) => place !== 'shared')
         const name = succession.namesIn(definition)(holder)[0]!
         const volumes = own.filter(({ place }) => place !== 'container').map(({ path }) => path)
         const folders = [...new Set([...volumes, ...statedPathsOf(definition, succession, name)])]
-        return { holder, url: urlOf(definition, holder), mounts: own.map(({ path }) => path), folders }
+        return { holder, url: listableUrlOf(definition, holder), mounts: own.map(({ path }) => path), folders }
       })
       await scope.progress.step('Hold the app still, and take a manifest', async () => {
         await this.#held.hold()
@@ -162,7 +162,7 @@ export class RestObservation implements Observation {
     const { scope, recovery } = this.#scene
     await scope.progress.step('Compare the data', async () => {
       const successors = await this.#findSuccessors(record)
-      for (const [{ url }, server] of successors) if (url !== undefined) await recovery.waitForStore?.(server, url)
+      for (const [{ url }, server] of successors) if (url !== undefined) await recovery.waitForStore?.(server)
       const running = await this.#held.findInState('running', this.#survivingApps(record))
       const afterMove = await this.#compare(this.#beforeLoss!, await this.#take(successors))
       this.#evidence = { ...this.#evidence, afterMove, hasAppRun: this.#isReleased || running.length > 0 }

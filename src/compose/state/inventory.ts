@@ -172,7 +172,7 @@ const keysOf = ({ drill }: DrillRecord): RegExp => keyPattern([keyPrefixOf(drill
 const pathsOf = (mounts: readonly Mount[]): readonly string[] => mounts.map(({ path }) => path)
 
 /** The paths of a service that the topology copies or accepts. */
-function statedPathsOf({ settings }: Definition, { copies }: Succession, name: string): readonly string[] {
+export function statedPathsOf({ settings }: Definition, { copies }: Succession, name: string): readonly string[] {
   return [...(copies?.pathsOf(name) ?? []), ...acceptedPathsOf(settings.accept, name)]
 }
 
@@ -344,11 +344,6 @@ async function describeOtherMounts(scene: Scene, store: Displaced): Promise<read
   const isMounted = (path: string): boolean => mounts.some((mount) => isWithinPath(mount.path, path))
   const items = await describeFiles(scene, { ...store, stated: store.stated.filter(isMounted) })
   return items.flatMap((item) => (isMounted(item.path!) ? { ...item, product: holder.product } : []))
-}
-
-/** The paths of a service that the topology copies or accepts. */
-export function statedPathsOf({ settings }: Definition, { copies }: Succession, name: string): readonly string[] {
-  return [...(copies?.pathsOf(name) ?? []), ...acceptedPathsOf(settings.accept, name)]
 }
 
 /** Lists the parts of each service that has been displaced since `before`. */

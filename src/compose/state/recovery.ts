@@ -1,7 +1,5 @@
 // Tells a case at rest where the lost data should appear again, and when.
 import { databaseOf } from '#databases/registry.ts'
-import type { ReplicaServer } from '#databases/replication.ts'
-import { parseDatabaseUrl } from '#databases/url.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { hasTarget, isMainFault } from '#schema/journal/journal.ts'
 import type { RestEvidence } from '#schema/record/manifests.ts'
@@ -10,9 +8,9 @@ import { messageOf } from '#util/errors.ts'
 import { waitUntil } from '#util/wait.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
 import type { Definition } from '../load/definition.ts'
-import { runIn } from '../run-in.ts'
 import type { Instance } from '../topology.ts'
 import { automaticSuccession, chooseSuccessor } from './inventory.ts'
+import { serverOf } from './store-mounts.ts'
 
 export interface Recovery {
   /** Resolves once the transfers have all data, with those that failed. Absent if the runner waits for a backup. */
@@ -23,7 +21,7 @@ export interface Recovery {
   /** Whether the steps so far have given the stores their data, and made them writable. */
   areStoresReady(record: DrillRecord): Promise<boolean>
   /** Gives a store the time to finish a recovery that continues after its step. */
-  waitForStore?(server: Instance, url: string): Promise<void>
+  waitForStore?(server: Instance): Promise<void>
   /** See `RestEvidence`. */
   readonly hasMergedFiles?: boolean
 }
@@ -49,13 +47,12 @@ export function restoreOf(world: ComposeWorld, definition: Definition, signal: A
       const hasDisks = faults.every(({ kind, healedNs }) => kind !== 'disk-loss' || healedNs !== null)
       return hasDisks && restores.every(({ at }) => steps.some((taken) => taken.at === at))
     },
-    async waitForStore(instance, text) {
-      const url = parseDatabaseUrl(text)
-      const { replication } = databaseOf(url.scheme)
-      const run: ReplicaServer['run'] = (argv, variables) => runIn(world, instance, argv, variables)
-      const server = { url, host: instance.service, run }
+    async waitForStore(instance) {
+      const server = serverOf(world, definition, instance)
+      if (server === undefined) return
+      const { replication } = databaseOf(server.url.scheme)
       // A server that replays its archive already answers queries, but with earlier data.
-      async function poll(): Promise<readonly string[]> {
+      const poll = async (): Promise<readonly string[]> => {
         try {
           await replication?.ping(server)
           return (await replication?.refusesWrites(server)) ? ['it is still recovering'] : []

@@ -4,10 +4,10 @@ import { databaseOf } from '#databases/registry.ts'
 import type { ReplicaServer } from '#databases/replication.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
-import { EnvironmentError } from '#util/errors.ts'
 import { isWithinPath } from '#util/paths.ts'
 import type { ComposeWorld } from '../health.ts'
 import type { Definition } from '../load/definition.ts'
+import { runIn } from '../run-in.ts'
 import type { Instance } from '../topology.ts'
 
 export interface Mount {
@@ -28,18 +28,18 @@ const timeoutMs = 10_000
 const processRoot = '/proc/1/root'
 const resolveLinks = 'for path; do readlink -f "$path" || echo "$path"; done'
 
-/** Undefined if the topology has no URL for the store. */
-function serverOf(world: ComposeWorld, { settings }: Definition, store: Instance): ReplicaServer | undefined {
+/** The URL with which the topology logs in to a store, if it has one. */
+export function urlOfStore({ settings }: Definition, store: Instance): string | undefined {
   const { dependencies, workload } = settings
   const memberUrl = store.role === 'replica' && typeof workload === 'string' ? workload : undefined
-  const url = dependencies[store.duplicateOf ?? store.source]?.url ?? memberUrl
+  return dependencies[store.duplicateOf ?? store.source]?.url ?? memberUrl
+}
+
+/** Undefined if the topology has no URL for the store. */
+export function serverOf(world: ComposeWorld, definition: Definition, store: Instance): ReplicaServer | undefined {
+  const url = urlOfStore(definition, store)
   if (url === undefined) return undefined
-  const run: ReplicaServer['run'] = async (argv, variables = {}) => {
-    const assignments = Object.entries(variables).map((pair) => pair.join('='))
-    const { exitCode, stdout } = await world.exec(store, argv, timeoutMs, assignments)
-    if (exitCode !== 0) throw new EnvironmentError(`${argv[0]} failed in ${store.service}`)
-    return stdout.trim()
-  }
+  const run: ReplicaServer['run'] = (argv, variables) => runIn(world, store, argv, variables, timeoutMs)
   return { url: parseDatabaseUrl(url), host: store.networkOwner, run }
 }
 
