@@ -4,6 +4,7 @@ import type { StateItem } from '#schema/record/app-state.ts'
 import type { Drill } from '../measure/measure.ts'
 import { openPartsOf, type Part, takeInventory } from '../measure/state/inventory.ts'
 import { formatBlock } from '../measure/state/plan.ts'
+import { findUnprovenWorkers } from '../measure/state/worker-proof.ts'
 import { countCompared, describeSymptom, nameOfPage } from '../rules/state.ts'
 
 const kindNames = { store: 'Store', table: 'Table', service: 'Service' } as const
@@ -47,6 +48,7 @@ export function stateReportOf(drill: Drill): StateReport | undefined {
   const { topology } = context.record.runbook
   const parts = takeInventory(drill)
   const open = openPartsOf(parts)
+  const workers = context.record.runbook.case?.isAtRest ? findUnprovenWorkers(context.record) : []
   // A command that has failed may not have reached the step.
   const commands = context.record.steps.filter(({ action }) => action !== null)
   const hasFailedCommand = commands.some(({ failed }) => failed !== null)
@@ -66,6 +68,6 @@ export function stateReportOf(drill: Drill): StateReport | undefined {
     brokenPages: moves.flatMap(({ command, broken, isConclusive }) =>
       (isConclusive ? broken : []).map((page) => ({ command, name: nameOfPage(page), symptom: describeSymptom(page) })),
     ),
-    block: formatBlock(open, topology, analysis.transfers),
+    block: formatBlock(open, topology, analysis.transfers, workers),
   }
 }

@@ -70,12 +70,15 @@ function formatEntry({ name, comment }: Suggestion): readonly string[] {
 /**
  * The YAML that settles the open parts; empty if there are none, or if the recovery plan lacks a step. A list that
  * changes is repeated in full, because YAML allows a key only once.
+ * @param workers those that a later case would find without a proof. They are added only if a part is open
  */
-export function formatBlock(open: readonly Part[], topology: Topology, transfers = noTransfers): string {
+export function formatBlock(open: readonly Part[], topology: Topology, transfers = noTransfers, workers: readonly string[] = []): string {
   // The other parts may only show the effects of that step's absence.
   if (open.some(({ missingStep }) => missingStep !== undefined)) return ''
   const { accept: { parts, tables } = nothingAccepted } = topology
   const suggested = open.flatMap((part) => suggest(part, topology, transfers))
+  const unnamed = workers.filter((worker) => suggested.every(({ name }) => name !== worker))
+  if (suggested.length > 0) suggested.push(...unnamed.map((worker) => suggestForWorker(worker, topology)))
   function formatList([list, present]: [string, readonly string[]]): readonly string[] {
     const kept = present.filter((name) => !suggested.some(({ replaces }) => replaces?.(list, name)))
     const added = suggested.filter((entry) => entry.list === list && !kept.includes(entry.name))
