@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { resultOf } from '#schema/journal/rules.ts'
+import type { StateItem } from '#schema/record/app-state.ts'
+import type { ComparedFolder, ComparedStore, RestEvidence } from '#schema/record/manifests.ts'
+import { nothingAccepted } from '#schema/topology/accept.ts'
+import { measure } from '#test/fixtures/measure.ts'
+import { withEvidence, withTopology } from '#test/fixtures/rules/records.ts'
+import { arrived, compared, copied, database, uploads } from '#test/fixtures/rules/state.ts'
+
+const table = (name: string, count: number) =>
+  ({ name, unit: 'row', before: count, after: count, gone: 0, added: 0 }) as const
+const [orders, users] = [table('orders', 20_000), table('users', 3)]
+const equal: ComparedStore = { tables: [orders, users], definitionCount: 9, definitions: [] }
+const files: ComparedFolder = { path: '/data/uploads', total: 3, missing: 0, different: 0, added: 0, examples: {} }
+const folder = copied({ ...uploads, files: arrived })
+
+const holders = (store: Partial<ComparedStore> = {}, ofFiles: Partial<ComparedFolder> = {}) => [
+  { holder: 'db', store: { ...equal, ...store } },
+  { holder: 'app', folders: [{ ...files, ...ofFiles }] },
+]
+const withOrders = (changes: object) => holders({ tables: [{ ...orders, ...changes }, users] })
+const halved = withOrders({ after: 10_000, gone: 10_000 })
+const updated = withOrders({ gone: 1, added: 1 })
+const withoutProcedure = holders({
+  definitions: [{ label: 'procedure delete_note', name: 'delete_note', change: 'missing' }],
+})
+
+function recordAtRest(evidence: Partial<RestEvidence>, items: readonly StateItem[] = [database, folder]) {
+  const atRest = { whileHeld: holders(), afterMove: holders(), staleTransfers: [], ...evidence }
+  const record = compared([], items, { atRest })
+  return { ...record, runbook: { ...record.runbook, case: { name: 'at-rest', isAtRest: true as const } } }
+}
+
+const examples: readonly (readonly [title: string, Partial<RestEvidence>, verdict: string, evidence: string])[] = [
+  ['equal data', {}, 'pass', '20,003 rows in 2 tables, and 9 definitions, are equal'],
+  ['half of a table', { afterMove: halved }, 'fail', 'orders lacks 10,000 of 20,000 rows'],
+  ['a changed row', { afterMove: updated }, 'fail', '1 of 20,000 rows in orders differs'],
+  ['a missing table', { afterMove: withOrders({ after: null, gone: 20_000 }) }, 'fail', 'the table orders is missing'],
+  ['doubled rows', { afterMove: withOrders({ after: 40_000, added: 20_000 }) }, 'unknown', '40,000 rows instead of'],
+  ['a missing procedure', { afterMove: withoutProcedure }, 'fail', 'the procedure delete_note is missing'],
+  [
+    'a restore that does nothing',
+    { afterMove: holders({ tables: equal.tables.map((own) => ({ ...own, after: null, gone: own.before! })) }) },
+    'fail',
+    'it has none of its 20,003 rows',
+  ],
+  ['data that survived the loss', { beforeRestore: holders() }, 'unknown', 'still had its data before the restore'],
+  ['a table that changes at rest', { whileHeld: updated, afterMove: updated }, 'unknown', 'orders kept changing'],
+  [
+    "a server's own job",
+    { afterMove: holders({ ...updated[0]!.store, hasRunOwnJobs: true }) },
+    'unknown',
+    'a scheduled event of the server ran',
+  ],
+  ['a change that the app may have made', { afterMove: updated, hasAppRun: true }, 'unknown', 'the app may be the cause'],
+  ["a command after the app's start", { aroundCommands: updated }, 'unknown', "followed the app's start"],
+  [
+    'a store that cannot be listed',
+    { afterMove: [{ holder: 'db', storeError: 'permission denied' }, holders()[1]!] },
+    'unknown',
+    'permission denied',
+  ],
+  ['a replica that stays behind', { staleTransfers: [{ location: 'db', reason: 'it is behind' }] }, 'fail', 'never became current'],
+  ['a missing file', { afterMove: holders({}, { missing: 1 }) }, 'fail', '1 of 3 files is missing'],
+  ['a changed file', { afterMove: holders({}, { different: 2 }) }, 'fail', '2 of 3 files are different'],
+  ['a file that both regions write', { afterMove: holders({}, { different: 1 }), hasMergedFiles: true }, 'pass', '2 of 3 files are equal'],
+]
+
+for (const [title, evidence, verdict, text] of examples)
+  test(`at rest, ${title} gives the verdict ${verdict}`, () => {
+    const journal = measure(recordAtRest(evidence))
+    assert.equal(journal.verdict, verdict, resultOf(journal, 'parts-survive').reason)
+    const texts = journal.state!.rows.map((row) => row.evidence)
+    assert.ok(
+      texts.some((own) => own.includes(text)),
+      texts.join('\n'),
+    )
+  })
+
+test('the block accepts a table or a definition, but never the database', () => {
+  const record = recordAtRest({ afterMove: holders({ ...halved[0]!.store, definitions: withoutProcedure[0]!.store!.definitions }) })
+  assert.match(measure(record).state!.block, /^accept:\n {2}tables:\n.*\n {4}- orders\n.*\n {4}- delete_note$/)
+  const accept = { ...nothingAccepted, tables: ['ord*', 'delete_note'] }
+  assert.equal(measure(withTopology(record, { accept })).verdict, 'pass')
+  const unlisted = recordAtRest({ afterMove: [{ holder: 'db', storeError: 'denied' }] }, [database])
+  const journal = measure(withTopology(unlisted, { accept: { ...nothingAccepted, parts: ['db'] } }))
+  assert.deepEqual([journal.verdict, journal.state!.block], ['unknown', ''])
+})
+
+test('a case at rest without a comparison does not pass', () => {
+  const record = withEvidence(recordAtRest({}), { appState: undefined })
+  assert.match(resultOf(measure(record), 'parts-survive').reason, /the data was not compared/)
+})
+
+test('the inventory under load includes what the case at rest has left open', () => {
+  const stateAtRest = recordAtRest({ aroundCommands: updated }).evidence.appState
+  const journal = measure(withEvidence(compared([], [database]), { stateAtRest }))
+  assert.equal(resultOf(journal, 'parts-survive').status, 'unknown')
+  assert.match(journal.state!.block, /- orders$/)
+})
