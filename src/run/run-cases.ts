@@ -223,7 +223,11 @@ class CaseRunner {
     if (await canDiscard?.()) return { restarts: [], replacement: await discardData?.('the case at rest has ended') }
     if (this.#world.topology.hasManualFailover)
       await progress.step('Fail back', (report) =>
-        stackOfWorld(this.#world).operate!(this.#world, { kind: 'failback', to: null }, { report, signal }),
+        stackOfWorld(this.#world).operate!(
+          this.#world,
+          { kind: 'failback', to: null, acceptDataLoss: false },
+          { report, signal },
+        ),
       )
     return { restarts: [] }
   }

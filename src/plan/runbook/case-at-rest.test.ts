@@ -12,7 +12,15 @@ import { loadRunbooks } from './validate.ts'
 const lose = { fault: { id: 'loss', kind: 'power-loss', target: 'region east', permanent: true } }
 const restore = { exec: { in: 'db2', command: 'restore', restore: true } }
 const start = { start: { services: ['db2'] } }
-const method = [{ hold: '5s' }, lose, { hold: '1s' }, restore, start, { 'wait-for': { event: 'steady' } }, { hold: '9s' }]
+const method = [
+  { hold: '5s' },
+  lose,
+  { hold: '1s' },
+  restore,
+  start,
+  { 'wait-for': { event: 'steady' } },
+  { hold: '9s' },
+]
 
 async function load(context: TestContext, keys: object, set: readonly string[] = []) {
   const runbook = { title: 'Restore', objectives: { rpo: '20s' }, load: { rate: '50/s' }, method, ...keys }

@@ -1,4 +1,5 @@
 // Live status of a running step, for display only.
+import { type LeafStep, needsLoad } from '#schema/runbook/runbook-steps.ts'
 import { isAcked } from '#judge/measure/history/operations.ts'
 import type { WorldClock } from '#observe/world-clock.ts'
 import { timeLimitOf } from '#schema/runbook/runbook-steps.ts'
@@ -57,4 +58,10 @@ function lastAckNs(source: StatusSource): bigint {
     .endedSince(listedNs)
     .filter(isAcked)
     .reduce((latest, { doneNs }) => (BigInt(doneNs) > latest ? BigInt(doneNs) : latest), listedNs)
+}
+
+/** Such as `step 2/5`. */
+export function describePosition(leaves: readonly LeafStep[], at: string): string {
+  const listed = leaves.filter(({ step }) => step.skipped !== needsLoad)
+  return `step ${listed.findIndex((leaf) => leaf.at === at) + 1}/${listed.length}`
 }

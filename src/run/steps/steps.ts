@@ -56,7 +56,7 @@ import { confirmManualStep } from './manual-step.ts'
 import { moveTraffic, resolveRegions } from './move-traffic.ts'
 import { ProbeWaits } from './probe-waits.ts'
 import { runRecoveryPlan } from './recovery-plan.ts'
-import { trackStepStatus } from './step-status.ts'
+import { describePosition, trackStepStatus } from './step-status.ts'
 import type { StepsContext } from './steps-context.ts'
 import { SurvivorReader } from './survivors.ts'
 import { explainRedundancy } from './primaries.ts'
@@ -218,10 +218,7 @@ export class StepRunner {
     let action = skipped === undefined ? (step.action?.kind ?? null) : null
     const [load] = collector.loads
     const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
-    const listed = branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook)
-    const leaves = listed.filter((other) => other.step.skipped !== needsLoad)
-    const number = leaves.findIndex((other) => other.at === at) + 1
-    const position = label ?? `step ${number}/${leaves.length}`
+    const position = label ?? describePosition(branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook), at)
     const readStatus = trackStepStatus(step, position, load, collector.clock, latestSample, this.countedAreas)
     const isFirst = this.#firstDisturbedNs === null && !branch.rollingBack && skipped === undefined
     try {

@@ -53,7 +53,12 @@ const examples: readonly (readonly [title: string, Partial<RestEvidence>, verdic
     'unknown',
     'a scheduled event of the server ran',
   ],
-  ['a change that the app may have made', { afterMove: updated, hasAppRun: true }, 'unknown', 'the app may be the cause'],
+  [
+    'a change that the app may have made',
+    { afterMove: updated, hasAppRun: true },
+    'unknown',
+    'the app may be the cause',
+  ],
   ["a command after the app's start", { aroundCommands: updated }, 'unknown', "followed the app's start"],
   [
     'a store that cannot be listed',
@@ -61,10 +66,20 @@ const examples: readonly (readonly [title: string, Partial<RestEvidence>, verdic
     'unknown',
     'permission denied',
   ],
-  ['a replica that stays behind', { staleTransfers: [{ location: 'db', reason: 'it is behind' }] }, 'fail', 'never became current'],
+  [
+    'a replica that stays behind',
+    { staleTransfers: [{ location: 'db', reason: 'it is behind' }] },
+    'fail',
+    'never became current',
+  ],
   ['a missing file', { afterMove: holders({}, { missing: 1 }) }, 'fail', '1 of 3 files is missing'],
   ['a changed file', { afterMove: holders({}, { different: 2 }) }, 'fail', '2 of 3 files are different'],
-  ['a file that both regions write', { afterMove: holders({}, { different: 1 }), hasMergedFiles: true }, 'pass', '2 of 3 files are equal'],
+  [
+    'a file that both regions write',
+    { afterMove: holders({}, { different: 1 }), hasMergedFiles: true },
+    'pass',
+    '2 of 3 files are equal',
+  ],
 ]
 
 for (const [title, evidence, verdict, text] of examples)
@@ -79,7 +94,9 @@ for (const [title, evidence, verdict, text] of examples)
   })
 
 test('the block accepts a table or a definition, but never the database', () => {
-  const record = recordAtRest({ afterMove: holders({ ...halved[0]!.store, definitions: withoutProcedure[0]!.store!.definitions }) })
+  const record = recordAtRest({
+    afterMove: holders({ ...halved[0]!.store, definitions: withoutProcedure[0]!.store!.definitions }),
+  })
   assert.match(measure(record).state!.block, /^accept:\n {2}tables:\n.*\n {4}- orders\n.*\n {4}- delete_note$/)
   const accept = { ...nothingAccepted, tables: ['ord*', 'delete_note'] }
   assert.equal(measure(withTopology(record, { accept })).verdict, 'pass')

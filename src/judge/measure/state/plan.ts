@@ -72,7 +72,12 @@ function formatEntry({ name, comment }: Suggestion): readonly string[] {
  * changes is repeated in full, because YAML allows a key only once.
  * @param workers those that a later case would find without a proof. They are added only if a part is open
  */
-export function formatBlock(open: readonly Part[], topology: Topology, transfers = noTransfers, workers: readonly string[] = []): string {
+export function formatBlock(
+  open: readonly Part[],
+  topology: Topology,
+  transfers = noTransfers,
+  workers: readonly string[] = [],
+): string {
   // The other parts may only show the effects of that step's absence.
   if (open.some(({ missingStep }) => missingStep !== undefined)) return ''
   const { accept: { parts, tables } = nothingAccepted } = topology
