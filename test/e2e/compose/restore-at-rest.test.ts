@@ -8,13 +8,13 @@ const data = `CREATE TABLE orders AS SELECT generate_series(1, 2000) AS id; CREA
   CREATE VIEW large_orders AS SELECT id FROM orders WHERE id > 1000`
 
 function runbookWith(dumpOptions: string, afterwards: string): string {
-  const restore = `until pg_isready -qh 127.0.0.1; do sleep 0.2; done; psql -qU notes -f /backups/dump.sql ${afterwards}`
+  const restore = `until pg_isready -qh 127.0.0.1; do sleep 0.2; done; psql -qU notes -f /var/tmp/dump.sql ${afterwards}`
   return JSON.stringify({
     title: 'Restore',
     objectives: { rpo: '30s' },
     load: { rate: '10/s' },
     method: [
-      { exec: { in: 'db', command: `pg_dump -U notes --clean --if-exists ${dumpOptions} -f /backups/dump.sql` } },
+      { exec: { in: 'db', command: `pg_dump -U notes --clean --if-exists ${dumpOptions} -f /var/tmp/dump.sql` } },
       { fault: { id: 'disk', kind: 'disk-loss', target: 'db', 'wait-out': true } },
       { heal: 'disk' },
       { exec: { in: 'db', restore: true, 'backup-within': '0s', command: restore } },
@@ -26,7 +26,7 @@ function runbookWith(dumpOptions: string, afterwards: string): string {
 test('an incomplete dump fails at rest and stops the drill, and a complete one passes', async (context) => {
   const app = new RealApp(context, 'attachments')
   const compose = parseDocument(app.read('compose.yaml'))
-  compose.setIn(['services', 'db', 'volumes'], ['data:/var/lib/postgresql/data', 'backups:/backups'])
+  compose.setIn(['services', 'db', 'volumes'], ['data:/var/lib/postgresql/data', 'backups:/var/tmp'])
   for (const volume of ['data', 'backups']) compose.setIn(['volumes', volume], {})
   app.write('compose.yaml', String(compose))
   app.write('firedrill.yaml', app.read('topology.yaml'))
