@@ -21,6 +21,7 @@ import { brokenPagesTable, stateTable } from './state.ts'
 import { overviewOf } from '../overview.ts'
 
 const maxLostWrites = 10
+const sectionsAboutLoad: ReadonlySet<string> = new Set(['data-sets', 'metrics', 'incidents'])
 
 function drillFacts(journal: Journal): readonly Fact[] {
   return [
@@ -38,7 +39,8 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
   const worstFirst = caseJournals(journal).toSorted(
     (left, right) => Number(right.case === journal.case) - Number(left.case === journal.case),
   )
-  const main = worstFirst.flatMap((caseJournal) =>
+  const underLoad = worstFirst.filter(({ isAtRest }) => !isAtRest)
+  const main = underLoad.flatMap((caseJournal) =>
     diagnosesOf(caseJournal).main.map((summary) =>
       listedCases(journal) === undefined ? summary : { ...summary, heading: `${caseJournal.case}: ${summary.heading}` },
     ),
@@ -92,6 +94,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     ...appendices.map((section) => ({ ...section, isAppendix: true })),
     { id: 'drill', title: 'About this drill', facts: drillFacts(journal) },
   ]
+  if (journal.isAtRest) return sections.filter(({ id }) => !sectionsAboutLoad.has(id))
   const overview = overviewOf(journal)
   if (overview === undefined) return sections
   // The other sections describe only one case.

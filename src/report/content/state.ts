@@ -15,7 +15,7 @@ const statuses: Readonly<Record<PartState, RuleStatus>> = {
 export function stateTable({ state }: Journal): ReportTable {
   return {
     title: "The app's state",
-    note: 'The files were listed shortly before each move. Those outside the volumes appear only if a page may need them.',
+    note: 'Files outside the volumes appear only if a page or a write may need them.',
     columns: ['part', 'state', 'evidence', 'kind', 'transfer'],
     rows: (state?.rows ?? []).map((row) => [
       row.location,
