@@ -13,9 +13,18 @@ export class AttachmentsApp extends RealApp {
   }
 
   /** @param settings each as `KEY=VALUE`, under `second-region` */
-  async drill(exitCode: number, runbook: string, ...settings: string[]): Promise<Journal> {
+  drill(exitCode: number, runbook: string, ...settings: string[]): Promise<Journal> {
+    return this.#run(exitCode, [runbook], settings)
+  }
+
+  /** Like `drill`, for a runbook whose case at rest is not needed. */
+  drillUnderLoad(exitCode: number, runbook: string, ...settings: string[]): Promise<Journal> {
+    return this.#run(exitCode, [runbook, '--case', 'under-load'], settings)
+  }
+
+  async #run(exitCode: number, selection: readonly string[], settings: readonly string[]): Promise<Journal> {
     const options = settings.flatMap((setting) => ['--set', `topology.second-region.${setting}`])
-    await this.firedrill(exitCode, 'run', runbook, '--rate', '10', ...options)
+    await this.firedrill(exitCode, 'run', ...selection, '--rate', '10', ...options)
     return this.latestJournal()
   }
 

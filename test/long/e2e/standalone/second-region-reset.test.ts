@@ -6,7 +6,8 @@ import { regionA, regionB, regionPatterns } from '#features/second-region/topolo
 import { AttachmentsApp } from '#test/rigs/second-region.ts'
 import { creationIdLabel, worldLabel } from '#world/docker/world-containers.ts'
 
-const quickly = ['--rate', '10', '--set', 'decision=1s']
+// The case at rest would add a reset of its own.
+const quickly = ['--case', 'under-load', '--rate', '10', '--set', 'decision=1s']
 const listFiles = ['ls', '/tmp/attachments']
 
 /** Runs a drill that ends in region b, and returns the keys of its writes. */

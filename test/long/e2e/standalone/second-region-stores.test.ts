@@ -19,7 +19,14 @@ import { checkout } from '#world/host/checkout.ts'
 
 const read = (...path: string[]): string => readFileSync(join(...path), 'utf8')
 
-async function drill(context: TestContext, runbook: string, services: object, topology: object, files = {}) {
+/** @param selection the runbook, and the options that select its case */
+async function drill(
+  context: TestContext,
+  selection: readonly string[],
+  services: object,
+  topology: object,
+  files = {},
+) {
   const name = testWorldName('stores')
   const firedrill = (cwd: string, ...argv: string[]) =>
     runProcess([process.execPath, cliEntryPoint, ...argv, '--world', name], { cwd })
@@ -29,7 +36,7 @@ async function drill(context: TestContext, runbook: string, services: object, to
     'docker-compose.yml': JSON.stringify({ services }),
     'firedrill.yaml': JSON.stringify({ ...topology, compose: 'docker-compose.yml' }),
   })
-  const { exitCode, stdout, stderr } = await firedrill(folder, 'run', runbook, '--rate', '10', '--no-dashboard')
+  const { exitCode, stdout, stderr } = await firedrill(folder, 'run', ...selection, '--rate', '10', '--no-dashboard')
   const output = stderr + stdout
   context.diagnostic(output)
   assert.ok(exitCode < 3, output)
@@ -90,7 +97,7 @@ for (const [name, { url, service, list }] of Object.entries(databases)) {
       environment: { ...('environment' in service && service.environment), DB_PASSWORD: 'hunter2' },
     }
     const topology = { dependencies: { db: { url } }, workload, accept: { tables: ['Cache'] } }
-    const { journal, acked, query } = await drill(context, 'lag.yaml', { app, db }, topology, files)
+    const { journal, acked, query } = await drill(context, ['lag.yaml'], { app, db }, topology, files)
 
     const keysOf = (writes: readonly Operation[]) => new Set(writes.map(({ key }) => key))
     const { lastNs } = journal.faults.find(({ id }) => id === 'outage')!
@@ -118,7 +125,7 @@ async function drillCelery(context: TestContext, secondRegion: object) {
     accept: { parts: ['spare'] },
   }
   topology.dependencies.broker = { url: 'redis://broker' }
-  const result = await drill(context, 'region-loss', services, topology, {
+  const result = await drill(context, ['region-loss', '--case', 'under-load'], services, topology, {
     '.env': `${read(folder, '.env')}\nACKS_LATE=yes`,
   })
   async function findUnmailed(): Promise<ReadonlySet<string>> {

@@ -9,7 +9,7 @@ import { AttachmentsApp } from '#test/rigs/second-region.ts'
 
 void test('the pattern backup restores the latest dump, and counts the writes after it', async (context) => {
   const app = new AttachmentsApp(context)
-  const journal = await app.drill(0, 'region-loss', 'pattern=backup')
+  const journal = await app.drillUnderLoad(0, 'region-loss', 'pattern=backup')
   assert.ok(journal.rpo['database']!.lostCount! > 0)
   await app.assertFailedBack(journal)
 })
@@ -35,7 +35,7 @@ void test('without the fence, a partition causes a split brain', async (context)
 
 void test('with the fence, the old primary accepts no write after a partition', async (context) => {
   const app = new AttachmentsApp(context)
-  const journal = await app.drill(0, 'region-partition', 'pattern=active-passive')
+  const journal = await app.drillUnderLoad(0, 'region-partition', 'pattern=active-passive')
   await app.assertFailedBack(journal)
 })
 
@@ -53,7 +53,7 @@ void test('a copy of a path that does not exist is an error', async (context) =>
 
 void test('the commands on the page for the person on call move the app', async (context) => {
   const app = new AttachmentsApp(context)
-  await app.firedrill(0, 'run', 'region-loss', '--skip-failback', '--rate', '10')
+  await app.firedrill(0, 'run', 'region-loss', '--case', 'under-load', '--skip-failback', '--rate', '10')
   const page = app.read('drills/latest/recovery-plan.md')
   await app.firedrill(0, 'down')
   await app.firedrill(0, 'up', '--set', 'second-region.active=true')
