@@ -3,26 +3,33 @@ import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { proofs } from '../rigs/worker-remedies.ts'
 import { catalog, pitfalls } from '../rigs/pitfalls.ts'
-import type { Entry, Truth } from './entry.ts'
+import { type Entry, type Truth, underLoad } from './entry.ts'
 import { secondRegionEntries } from './region-entries.ts'
 
 export const records = join(import.meta.dirname, 'records')
 const regionalCopies = 'test/fixtures/regional-copies'
 const notes = 'test/fixtures/lasting-defects'
 
+/** The pitfalls that fail at rest, each with the result of its recorded case under load, in the format of `expected`. */
+const expectedUnderLoad: Readonly<Record<string, string>> = {
+  'empty-dump': 'fail the backup may be empty\nA table was missing',
+}
+
 function pitfallEntries(name: string): Entry[] {
-  const [, verdict, reason, cause] = /^(\w+) (.+)\n(.+)/.exec(readFileSync(join(catalog, name, 'expected'), 'utf8'))!
+  const expected = expectedUnderLoad[name] ?? readFileSync(join(catalog, name, 'expected'), 'utf8')
+  const [, verdict, reason, cause] = /^(\w+) (.+)\n(.+)/.exec(expected)!
   const why = 'See examples/pitfalls/README.md.'
   const truths: Record<string, Truth> = {
     broken: { verdict: verdict as Truth['verdict'], caughtBy: new RegExp(reason!), cause: new RegExp(cause!), why },
     fixed: { verdict: 'pass', why },
   }
-  return Object.entries(truths).map(([variant, truth]) => ({
+  const variants = Object.entries(truths).map(([variant, truth]) => ({
     name: `${name}-${variant}`,
     runbook: `examples/pitfalls/${name}/${name}.yaml`,
     command: ['run', '--topology', `examples/pitfalls/${name}/${variant}.yaml`],
     truth,
   }))
+  return name in expectedUnderLoad ? variants.map(underLoad) : variants
 }
 
 function failover(name: string, topology: string, mode: string, truth: Truth): Entry {
@@ -263,16 +270,20 @@ export const entries: readonly Entry[] = [
     verdict: 'pass',
     why: 'No request uses Redis, but the scheduler does, and registers its schedule again.',
   }),
-  variantOf('sequence-left-behind', 'restored-sequence/restore.yaml', 'SET_SEQUENCE=no', {
-    verdict: 'fail',
-    caughtBy: /^statements-accepted /,
-    cause: /rejected statements.*duplicate key/,
-    why: 'Each insert collides with a restored row, until the load has used up their IDs.',
-  }),
-  variantOf('sequence-restored', 'restored-sequence/restore.yaml', 'SET_SEQUENCE=yes', {
-    verdict: 'pass',
-    why: 'The restore advances the sequence. The table is missing only until the restore ends.',
-  }),
+  underLoad(
+    variantOf('sequence-left-behind', 'restored-sequence/restore.yaml', 'SET_SEQUENCE=no', {
+      verdict: 'fail',
+      caughtBy: /^statements-accepted /,
+      cause: /rejected statements.*duplicate key/,
+      why: 'Each insert collides with a restored row, until the load has used up their IDs.',
+    }),
+  ),
+  underLoad(
+    variantOf('sequence-restored', 'restored-sequence/restore.yaml', 'SET_SEQUENCE=yes', {
+      verdict: 'pass',
+      why: 'The restore advances the sequence. The table is missing only until the restore ends.',
+    }),
+  ),
   variantOf('table-left-behind', 'restored-sequence/restore.yaml', 'COPY_PLANS=no', {
     verdict: 'fail',
     caughtBy: /^parts-survive db:plans was lost/,

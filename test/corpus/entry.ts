@@ -27,3 +27,8 @@ export interface Entry {
   readonly environment?: Readonly<Record<string, string>>
   readonly truth: Truth
 }
+
+/** Omits the case at rest. Unlike `--case under-load`, this records a single drill, whose files are stored once. */
+export function underLoad(entry: Entry): Entry {
+  return { ...entry, command: [...entry.command, '--set', 'at-rest=false'] }
+}

@@ -1,17 +1,18 @@
 // The entries of the corpus that have a generated second region.
-import type { Entry, Truth } from './entry.ts'
+import { type Entry, type Truth, underLoad } from './entry.ts'
 
 /** @param settings each as `KEY=VALUE`, under `second-region` */
 function secondRegion(name: string, runbook: string, settings: readonly string[], truth: Truth): Entry {
   const topology = ['--topology', 'examples/apps/attachments/topology.yaml']
   const options = settings.flatMap((setting) => ['--set', `topology.second-region.${setting}`])
-  return { name: `second-region-${name}`, command: ['run', runbook, ...topology, '--rate', '10', ...options], truth }
+  const command = ['run', runbook, ...topology, '--rate', '10', ...options]
+  return underLoad({ name: `second-region-${name}`, command, truth })
 }
 
 function documents(name: string, settings: readonly string[], truth: Truth): Entry {
   const command = ['run', 'region-loss', '--topology', 'examples/apps/documents/topology.yaml', '--rate', '10']
   const options = settings.flatMap((setting) => ['--set', `topology.${setting}`])
-  return { name: `volumes-${name}`, command: [...command, ...options], truth }
+  return underLoad({ name: `volumes-${name}`, command: [...command, ...options], truth })
 }
 
 /** Drills the fixed variant of the pitfall `lost-monitor` with another query. */
@@ -27,7 +28,7 @@ function alert(name: string, query: string, truth: Truth): Entry {
 
 function standby(name: string, defect: string, truth: Truth): Entry {
   const command = ['run', 'region-loss', '--topology', 'test/fixtures/standby/topology.yaml', '--rate', '10']
-  return { name: `standby-${name}`, command, environment: { DEFECT: defect }, truth }
+  return underLoad({ name: `standby-${name}`, command, environment: { DEFECT: defect }, truth })
 }
 
 function recoveryPlan(name: string, truth: Truth): Entry {
@@ -121,6 +122,8 @@ export const secondRegionEntries: readonly Entry[] = [
     caughtBy: /^plan-works the step "Flush the log" failed: nobody can reach db/,
     why: 'The script runs in region a, which is cut off.',
   }),
+  // The next five records predate the case at rest, and have samples of rows. A new recording of each fails at rest,
+  // because its table is lost, and needs that truth.
   recoveryPlan('deleted-rows', {
     verdict: 'unknown',
     caughtBy: /^parts-survive .*db:recipients/,
