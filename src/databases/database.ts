@@ -159,6 +159,11 @@ export interface UrlDriver {
    * possibly to another server. @throws if the server cannot show what changes
    */
   readonly trackRows?: (select: Select) => Promise<FindRows>
+  /**
+   * Reads the server's statistics, without reading any table. Each row is `NUMBER TABLE`. Only the change of a number
+   * on the same running server has a meaning: it is about the number of rows that the table has gained.
+   */
+  readonly rowCountsQuery?: string
   /** Lists the server's other databases, if `findRows` cannot see them. An app may create its own. */
   readonly otherDatabasesQuery?: string
   /** Builds a driver with additional operations on top of the standard driver that `open` returns. */
@@ -173,11 +178,23 @@ export interface RowSearch {
   /** The key prefixes to search for. They consist of lowercase letters and digits, and match case-insensitively. */
   readonly prefixes: readonly string[]
   readonly isWanted: (table: string) => boolean
+  /** Whether to count the rows of this table that refer to a found row by a foreign key. */
+  readonly isChildWanted: (table: string) => boolean
 }
 
 export type FindRows = (search: RowSearch) => Promise<readonly FoundRows[]>
 
 export const columnSeparator = '\x1F'
+
+/**
+ * The rows of a table that refer to the found rows by one foreign key. It omits those that contain a prefix themselves,
+ * because they belong to their own key, which may be that of the next write.
+ */
+export interface ChildRows {
+  readonly table: string
+  /** For each found row, the number of rows that refer to it. */
+  readonly counts: readonly number[]
+}
 
 export interface FoundRows {
   readonly table: string
@@ -185,6 +202,7 @@ export interface FoundRows {
   readonly columns?: readonly string[]
   /** The text of each row that contains one of the prefixes. */
   readonly texts: readonly string[]
+  readonly children?: readonly ChildRows[] | undefined
   /** True if the rows have a time to live. */
   readonly expires?: boolean
   readonly type?: TableRows['type']

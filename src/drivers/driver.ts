@@ -4,7 +4,7 @@ import type { Deliveries } from '#schema/journal/delivery.ts'
 import type { BrowseReply, BrowseRequest } from '#schema/load/browse.ts'
 import type { DriverProblem, WrittenKey } from '#schema/load/driver.ts'
 import type { EffectFacts } from '#schema/load/effect.ts'
-import type { TableRows, TablesRequest } from '#schema/load/key-tables.ts'
+import type { RowCount, TableRows, TablesRequest } from '#schema/load/key-tables.ts'
 import type { Inspection, Leftovers, NewConnection, TeardownRequest } from '#schema/load/test-data.ts'
 import type { ItemVersion, ReadPath } from '#schema/load/read-paths.ts'
 import type { KeyTable, TrialProblem } from '#schema/load/trial.ts'
@@ -144,6 +144,7 @@ interface TableReader {
   /** Makes the searches for a prefix cheaper. Await it before any key with that prefix is written. Never rejects. */
   track(prefix: string): Promise<void>
   read(request: TablesRequest): Promise<readonly TableRows[]>
+  countRows(): Promise<readonly RowCount[]>
   /** Returns the tables that have all of these keys. */
   locate(writes: readonly WrittenKey[]): Promise<readonly Omit<KeyTable, 'isLate'>[]>
 }

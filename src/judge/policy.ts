@@ -203,6 +203,8 @@ export const policy = {
   minSharedIdWrites: 4,
   /** A table must hold at least this many of the first writes to be verified. The drill's own marker keys count. */
   minControlWrites: 5,
+  /** A table grows with the load if it gains this many rows before the first fault. A timer or a login adds fewer. */
+  minGrownRows: 5,
   /** If a table lacks some rows, wait this long without progress, so that a worker can retry a failed job. */
   maxRedeliveryMs: 30_000,
   /**

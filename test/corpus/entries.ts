@@ -46,6 +46,11 @@ function polishPages(name: string, defect: string, truth: Truth): Entry {
   return { name, command: [...command, '--case', 'reset'], environment: { DEFECT: defect }, truth }
 }
 
+function childRows(name: string, defect: string, truth: Truth): Entry {
+  const command = ['run', 'database-failover', '--topology', 'test/fixtures/child-rows/topology.yaml']
+  return { name, command: [...command, '--case', 'reset'], environment: { DEFECT: defect }, truth }
+}
+
 function healthCheck(name: string, path: string, truth: Truth): Entry {
   const topology = 'test/fixtures/deep-health-check/topology.yaml'
   return { ...failover(name, topology, 'cache-long-outage', truth), environment: { PROBE: path } }
@@ -172,6 +177,16 @@ export const entries: readonly Entry[] = [
     why: 'After the first database error, every 50th query fails forever.',
   }),
   defectInRun('healthy-query', 'none', { verdict: 'pass', why: 'The pool replaces each broken connection.' }),
+  childRows('child-rows-broken', 'deferred', {
+    verdict: 'fail',
+    caughtBy: /^writes-arrive \d+ acknowledged writes are in orders but not in lines$/,
+    why: 'The last orders before the failover never get their lines, which refer to them only by a foreign key.',
+  }),
+  childRows('child-rows-fixed', 'none', {
+    verdict: 'pass',
+    cause: /The table visits grew with the load, but was not checked/,
+    why: 'One statement stores an order and both of its lines.',
+  }),
   polishPages('page-never-returns', 'sticks', {
     verdict: 'unknown',
     caughtBy: /^error-pages document answered .Nie udało się wczytać.*contains: "Plan budynku/,

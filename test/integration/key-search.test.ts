@@ -118,6 +118,47 @@ test('the search for keys in Postgres', async (context) => {
     await expect('notes 1', 'notes 3')
   })
 
+  await context.test('counts the rows that refer to a key, in the new pages or in all', async () => {
+    const prefix = newKeyPrefix()
+    const key = (number: number): string => formatKey(prefix, 0, number)
+    await sql(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;
+      CREATE TABLE orders (id bigint PRIMARY KEY, shop char(9), code bytea, body text, UNIQUE (shop, code),
+        previous bigint REFERENCES orders);
+      CREATE TABLE "Lines" ("Order" bigint REFERENCES orders);
+      CREATE TABLE parcels (shop char(9), code bytea, FOREIGN KEY (shop, code) REFERENCES orders (shop, code))
+        PARTITION BY LIST (shop);
+      CREATE TABLE all_parcels PARTITION OF parcels DEFAULT;
+      CREATE TABLE accepted (order_id bigint REFERENCES orders);
+      INSERT INTO orders SELECT generate_series(1, 1000); INSERT INTO "Lines" SELECT generate_series(1, 1000);
+      SELECT pg_stat_force_next_flush()`)
+    const settings = { urls: { db: urlOf('postgres') }, ignored: ['accepted'] }
+    const tracked = new KeyTables(settings, loadMember)
+    await tracked.track(prefix)
+    await sql(`INSERT INTO orders VALUES (9007199254740993, 'it''s', '\\x00ff', '${key(1)}'), (0, NULL, NULL, '${key(2)}');
+      UPDATE orders SET previous = 9007199254740993 WHERE id = 0;
+      INSERT INTO "Lines" VALUES (9007199254740993), (9007199254740993), (0);
+      INSERT INTO parcels VALUES ('it''s', '\\x00ff'); INSERT INTO accepted VALUES (0);
+      SELECT pg_stat_force_next_flush()`)
+    for (const tables of [tracked, new KeyTables(settings, loadMember)])
+      assert.deepEqual(await listRows(tables, prefix), [
+        'Lines 1',
+        'Lines 1',
+        'Lines 2',
+        'orders 1',
+        'orders 2',
+        'parcels 1',
+      ])
+    const counts = (await tracked.countRows()).map(({ name, count }) => `${name} ${count}`)
+    assert.deepEqual(counts.toSorted(), ['Lines 1003', 'orders 1002', 'parcels 1'])
+
+    // This row is in an old page, which a search for new rows must not read.
+    await sql(`UPDATE orders SET body = '${key(3)}' WHERE id = 1`)
+    assert.deepEqual(
+      (await listRows(tracked, prefix)).filter((row) => row.endsWith(' 3')),
+      ['orders 3'],
+    )
+  })
+
   await context.test('can begin on a standby', async () => {
     const { insert, expect } = await prepare({ beforeTracking: `${crash}; touch data/standby.signal; ${start}` })
     await shell('pg_ctl -D data promote')

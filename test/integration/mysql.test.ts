@@ -10,6 +10,7 @@ import { loadUrl } from '#containers/client/create-driver.ts'
 import { openSession } from '#containers/client/failover-routes.ts'
 import { connectMysql } from '#databases/mysql/driver.ts'
 import { explainTlsError } from '#drivers/tls.ts'
+import { formatKey, newKeyPrefix } from '#util/keys.ts'
 
 const server = await startMysqlServer()
 const { sql, folder } = server
@@ -125,6 +126,31 @@ test('a missing grant is named before anything is created', async () => {
     await assertRefused(server.url(`no_${missing}`), new RegExp(`grant the account .*${missing}`))
     assert.deepEqual(await sql('SHOW TABLES'), [])
   }
+})
+
+test('the search counts the rows that refer to a key, and the statistics show new rows at once', async (context) => {
+  const prefix = newKeyPrefix()
+  const [first, second] = [formatKey(prefix, 0, 1), formatKey(prefix, 0, 2)]
+  await sql(`CREATE TABLE orders (id int PRIMARY KEY, shop int, code binary(2), body text, UNIQUE (shop, code),
+      previous int, FOREIGN KEY (previous) REFERENCES orders (id));
+    CREATE TABLE \`lines\` (id int, FOREIGN KEY (id) REFERENCES orders (id));
+    CREATE TABLE parcels (shop int, code binary(2), FOREIGN KEY (shop, code) REFERENCES orders (shop, code));
+    CREATE TABLE accepted (id int, FOREIGN KEY (id) REFERENCES orders (id))`)
+  context.after(() => sql('DROP TABLE `lines`, parcels, accepted, orders'))
+  const tables = new KeyTables({ urls: { db: server.url() }, ignored: ['accepted'] }, loadMember)
+  const countLines = async () => (await tables.countRows()).find(({ name }) => name === 'lines')?.count
+  assert.equal(await countLines(), 0)
+  await sql(`INSERT INTO orders
+      VALUES (1, 7, x'00ff', '${first}', NULL), (2, 7, x'00fe', '${second}', 1), (3, 8, x'00ff', '', NULL);
+    INSERT INTO \`lines\` VALUES (1), (1), (2), (3); INSERT INTO parcels VALUES (7, x'00ff'), (8, x'00ff');
+    INSERT INTO accepted VALUES (1)`)
+  const found = await tables.read({ prefixes: [prefix], isPoll: false })
+  assert.deepEqual(Object.fromEntries(found.map(({ name, rows, isChild }) => [name, [rows, isChild]])), {
+    orders: [{ [first]: 1, [second]: 1 }, undefined],
+    lines: [{ [first]: 2, [second]: 1 }, true],
+    parcels: [{ [first]: 1 }, true],
+  })
+  assert.equal(await countLines(), 4)
 })
 
 // This test is last, because it ends all sessions.

@@ -175,6 +175,7 @@ export async function configuredClient(
         await driver.tables?.track(expectShape(trackRequest, body).prefix)
         return {}
       })
+      control.get('/tables/counts', (_incoming, reply) => driver.tables?.countRows().catch(unavailable(reply)))
       control.post('/tables', ({ body }, reply) =>
         driver.tables
           ?.read(expectShape(tablesRequest, body))

@@ -1,10 +1,11 @@
 // Finds the written keys in all tables of an app's dependencies (docs/reference/drivers.md#tables).
-import { columnSeparator, type FindRows, type FoundRows, type Select } from '#databases/database.ts'
+import { columnSeparator, type FindRows, type FoundRows, type RowSearch, type Select } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
 import { parseDatabaseUrl, withDatabase } from '#databases/url.ts'
 import type { WrittenKey } from '#schema/load/driver.ts'
 import {
   acceptTableHint,
+  type RowCount,
   type TableRows,
   type TableSettings,
   type TablesRequest,
@@ -26,6 +27,11 @@ const pauseRatio = 10
 const variablePart = /(?<=[_:.-])([\da-f]{8}-[\da-f-]{27}|(?=[a-z]*\d)[a-z\d]{16,}|\d+)(?![a-z\d])/gi
 
 type LoadServer = (url: string) => Promise<() => DatabaseConnection>
+
+type Selection = Pick<RowSearch, 'isWanted' | 'isChildWanted'>
+
+const always = (): boolean => true
+const never = (): boolean => false
 
 /** Gives one name to the tables that differ only in a key, an ID or a date. */
 const generalize = (table: string, keys: RegExp): string => table.replaceAll(keys, '*').replaceAll(variablePart, '*')
@@ -62,27 +68,55 @@ export class KeyTables {
     this.#tracked.set(prefix, new Map(searches))
   }
 
-  /** Omits the tables without a key. @throws if a server or a table cannot be read */
-  async read({ prefixes, isPoll }: TablesRequest): Promise<readonly TableRows[]> {
+  /**
+   * Returns the tables that have a key, and those that refer to such a row.
+   * @throws if a server or a table cannot be read
+   */
+  read(request: TablesRequest): Promise<readonly TableRows[]> {
+    return this.#read(request, always)
+  }
+
+  /** Omits the accepted tables. @throws if a server cannot be read */
+  async countRows(): Promise<readonly RowCount[]> {
+    const counts: RowCount[] = []
+    for (const [store, url] of Object.entries(this.#settings.urls)) {
+      const { rowCountsQuery } = await driverOf(url)
+      if (rowCountsQuery === undefined) continue
+      await this.#forEachDatabase(url, async (link, _url, qualifier) => {
+        for (const row of await selectOn(link)(rowCountsQuery)) {
+          const name = generalize(qualifier + row.slice(row.indexOf(' ') + 1), keyPattern([]))
+          if (!this.#settings.ignored.includes(name)) counts.push({ store, name, count: Number.parseInt(row) })
+        }
+      })
+    }
+    return counts
+  }
+
+  async #read({ prefixes, isPoll }: TablesRequest, isChildWanted: Selection['isChildWanted']) {
     const pattern = keyPattern(prefixes)
     const startMs = performance.now()
     const known = isPoll && startMs < this.#known.untilMs ? this.#known.ids : undefined
     const tables = new Map<string, TableRows>()
+    const childTables = new Map<string, TableRows>()
     for (const [store, url] of Object.entries(this.#settings.urls)) {
       const isWanted = (name: string): boolean => known?.has(`${store} ${name}`) ?? true
-      for (const { table: name, texts, expires, type } of await this.#searchServer(url, prefixes, isWanted))
-        for (const key of texts.flatMap((text) => [...findKeys(text, pattern)])) {
-          const own = tables.get(`${store} ${name}`) ?? { store, name, rows: {} }
-          own.rows[key] = (own.rows[key] ?? 0) + 1
-          if (expires) own.expires = true
-          if (type !== undefined) own.type = type
-          tables.set(`${store} ${name}`, own)
-        }
+      for (const found of await this.#searchServer(url, prefixes, { isWanted, isChildWanted })) {
+        const { table: name, texts, expires, type, children = [] } = found
+        const traits: Omit<TableRows, 'rows'> = { store, name }
+        if (expires) traits.expires = true
+        if (type !== undefined) traits.type = type
+        for (const [index, text] of texts.entries())
+          for (const key of findKeys(text, pattern)) {
+            addRows(tables, traits, key, 1)
+            for (const { table, counts } of children)
+              addRows(childTables, { store, name: table, isChild: true }, key, counts[index]!)
+          }
+      }
     }
     const endMs = performance.now()
     if (known === undefined)
       this.#known = { ids: new Set(tables.keys()), untilMs: endMs + pauseRatio * (endMs - startMs) }
-    return [...tables.values()]
+    return [...tables.values(), ...childTables.values()]
   }
 
   async locate(writes: readonly WrittenKey[]): Promise<readonly Omit<KeyTable, 'isLate'>[]> {
@@ -90,7 +124,7 @@ export class KeyTables {
     const pattern = keyPattern(prefixes)
     const places: Omit<KeyTable, 'isLate'>[] = []
     for (const [service, url] of Object.entries(this.#settings.urls)) {
-      const found = await this.#searchServer(url, prefixes)
+      const found = await this.#searchServer(url, prefixes, { isWanted: always, isChildWanted: never })
       for (const [table, parts] of Map.groupBy(found, (rows) => rows.table)) {
         const texts = parts.flatMap((rows) => rows.texts)
         const keys = findKeys(texts.join(), pattern)
@@ -105,7 +139,7 @@ export class KeyTables {
 
   /** Returns a row for each key that any table has. */
   async find(writes: readonly WrittenKey[]): Promise<readonly Row[]> {
-    const tables = await this.read({ prefixes: prefixesIn(writes), isPoll: false })
+    const tables = await this.#read({ prefixes: prefixesIn(writes), isPoll: false }, never)
     return writes.flatMap(({ key }) => (tables.some(({ rows }) => key in rows) ? [[key] as const] : []))
   }
 
@@ -115,7 +149,7 @@ export class KeyTables {
    */
   async countEffects(writes: readonly WrittenKey[]): Promise<readonly number[]> {
     for (const { key } of writes) if (!this.#firstKeys.has(prefixOfKey(key))) this.#firstKeys.set(prefixOfKey(key), key)
-    const tables = await this.read({ prefixes: prefixesIn(writes), isPoll: true })
+    const tables = await this.#read({ prefixes: prefixesIn(writes), isPoll: true }, never)
     return writes.map(({ key }) => {
       const firstKey = this.#firstKeys.get(prefixOfKey(key))!
       const lasting = tables.filter(({ rows, expires }) => !expires && firstKey in rows)
@@ -123,11 +157,11 @@ export class KeyTables {
     })
   }
 
-  /** `isWanted` and the result use the tables' general names. */
+  /** The selection and the result use the tables' general names. */
   async #searchServer(
     url: string,
     prefixes: readonly string[],
-    isWanted: (name: string) => boolean = () => true,
+    { isWanted, isChildWanted }: Selection,
   ): Promise<readonly FoundRows[]> {
     const { findRows } = await driverOf(url)
     if (findRows === undefined) return []
@@ -135,13 +169,18 @@ export class KeyTables {
     const found: FoundRows[] = []
     await this.#forEachDatabase(url, async (link, databaseUrl, qualifier) => {
       const nameOf = (table: string): string => generalize(qualifier + table, pattern)
+      const isAccepted = (table: string): boolean => this.#settings.ignored.includes(nameOf(table))
       const search = this.#trackedSearch(databaseUrl, prefixes) ?? findRows
       const own = await search({
         select: selectOn(link, nameOf),
         prefixes,
-        isWanted: (table) => !this.#settings.ignored.includes(nameOf(table)) && isWanted(nameOf(table)),
+        isWanted: (table) => !isAccepted(table) && isWanted(nameOf(table)),
+        isChildWanted: (table) => !isAccepted(table) && isChildWanted(nameOf(table)),
       })
-      for (const rows of own) found.push({ ...rows, table: nameOf(rows.table) })
+      for (const rows of own) {
+        const children = rows.children?.map((child) => ({ ...child, table: nameOf(child.table) }))
+        found.push({ ...rows, table: nameOf(rows.table), children })
+      }
     })
     return found
   }
@@ -178,6 +217,14 @@ export class KeyTables {
       link.close()
     }
   }
+}
+
+function addRows(tables: Map<string, TableRows>, traits: Omit<TableRows, 'rows'>, key: string, count: number): void {
+  if (count === 0) return
+  const id = `${traits.store} ${traits.name}`
+  const table: TableRows = { rows: {}, ...tables.get(id), ...traits }
+  table.rows[key] = (table.rows[key] ?? 0) + count
+  tables.set(id, table)
 }
 
 /** @param nameOf returns the name by which `accept.tables` lists a table */

@@ -13,7 +13,7 @@ import type { QueryConnection } from '#drivers/database.ts'
 import { DriverError, MissingTable, type Result, type Row } from '#drivers/driver.ts'
 import type { Item, Items } from '#drivers/items.ts'
 import type { UrlDriver } from '../database.ts'
-import { findRows } from './find-rows.ts'
+import { findRows, rowCountsQuery } from './find-rows.ts'
 import { mysqlColumns } from './tables.ts'
 
 interface Reply {
@@ -256,4 +256,4 @@ export function connectMysql(
   }
 }
 
-export const driver: UrlDriver = { connect: (url, address) => connectMysql(url, address), findRows }
+export const driver: UrlDriver = { connect: (url, address) => connectMysql(url, address), findRows, rowCountsQuery }

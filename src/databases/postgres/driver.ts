@@ -10,7 +10,7 @@ import { DriverError, MissingTable, type Result, type Row } from '#drivers/drive
 import type { Item, Items } from '#drivers/items.ts'
 import { tlsOptions } from '#drivers/tls.ts'
 import type { UrlDriver } from '../database.ts'
-import { findRows, otherDatabasesQuery, trackRows } from './find-rows.ts'
+import { findRows, otherDatabasesQuery, rowCountsQuery, trackRows } from './find-rows.ts'
 import { postgresColumns, quoteIdentifier } from './tables.ts'
 
 /** The receiver's status is null for a user without pg_read_all_stats. */
@@ -218,5 +218,6 @@ export const driver: UrlDriver = {
   connect: (url, address) => connectPostgres(url, address),
   findRows,
   trackRows,
+  rowCountsQuery,
   otherDatabasesQuery,
 }

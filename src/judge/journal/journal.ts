@@ -74,6 +74,7 @@ function journalOf(drill: Drill, extensions: JudgeExtensions): Journal {
       verified: context.tables.verified.map(({ name }) => name),
       unverified: context.tables.unverified,
     }
+  if (context.tables?.unchecked.length) journal.uncheckedTables = context.tables.unchecked
   const { kept, lost } = sortUpdates(record)
   if (kept.length + lost.length > 0) journal.updateCount = kept.length
   const state = stateReportOf(drill)

@@ -6,7 +6,7 @@ import { classifyRepeats, findDuplicated } from '../measure/workloads/table-rows
 import { fail, type Outcome, passUnless, unknown } from './rule.ts'
 
 export function wereRowsCounted({ context: { record, tables } }: Drill): boolean {
-  const isCounted = tables?.verified.some(({ rowsPerKey }) => rowsPerKey !== undefined) === true
+  const isCounted = tables?.verified.some(({ rowsPerKey, isChild }) => !isChild && rowsPerKey !== undefined) === true
   return isCounted || record.finalReads.badRows?.duplicated !== undefined
 }
 

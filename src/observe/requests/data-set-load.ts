@@ -3,6 +3,7 @@ import type { AreaLoad, DrillRecord } from '#judge/measure/record.ts'
 import { describeStack } from '#extensions/registry.ts'
 import { createLoadPlan } from '#plan/load/load-plan.ts'
 import { type DataSet, loadFromAreas } from '#schema/topology/data-set.ts'
+import type { RowCount } from '#schema/load/key-tables.ts'
 import type { LoadPlan, Operation } from '#schema/load/operation.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import { mapSteps } from '#schema/runbook/runbook-steps.ts'
@@ -12,7 +13,7 @@ import { keyPrefixOf } from '#util/keys.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { WorldClock } from '../world-clock.ts'
-import { searchTables, type TableBaseline } from './search-tables.ts'
+import { countRows, measureGrowth, searchTables, type TableBaseline } from './search-tables.ts'
 import { clientOf, raiseRate, startLoad, writeMarkers } from './load.ts'
 import { OperationReader } from './operation-reader.ts'
 import { finalRateOf } from '#schema/runbook/calibration.ts'
@@ -54,6 +55,7 @@ export class DataSetLoad {
   readonly readers = new Map<Area, OperationReader>()
   markers: readonly Operation[] | undefined
   tableBaseline: TableBaseline | undefined
+  #initialRowCounts: readonly RowCount[] | undefined
   fromNs = 0n
   /** Null until the load has started and ended. */
   result: DrillRecord['load'] = null
@@ -87,16 +89,18 @@ export class DataSetLoad {
     this.fromNs = BigInt(plan.startNs)
     for (const reader of this.readers.values()) reader.begin(plan)
     await startLoad(this.#world, this.runbook.load.from, plan, this.dataSet.controlPort)
+    if (this.#world.topology.hasTables) this.#initialRowCounts = await countRows(this.#world)
   }
 
-  /** Records which tables hold the keys while nothing has disturbed the world. */
+  /** Records which tables hold the keys, and which have grown, while nothing has disturbed the world. */
   async readTableBaseline(): Promise<void> {
     const { hasTables, home: region } = this.#world.topology
     if (!hasTables || this.#plan === null) return
     const beforeNs = `${(await this.#recorder.clock.now()).atNs}`
     const reply = await searchTables(this.#world, { prefixes: [keyPrefixOf(this.#plan.drill)], region, isPoll: false })
+    const growth = this.#initialRowCounts && (await measureGrowth(this.#world, this.#initialRowCounts))
     this.tableBaseline =
-      typeof reply === 'string' ? { beforeNs, before: [], problem: reply } : { beforeNs, before: reply.tables }
+      typeof reply === 'string' ? { beforeNs, before: [], problem: reply } : { beforeNs, before: reply.tables, growth }
   }
 
   /** Changes to the plan's final rate, once. @throws if a client does not respond */

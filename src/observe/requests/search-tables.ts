@@ -1,6 +1,13 @@
 // Asks a load client for the tables that hold a drill's keys.
 import { z } from 'zod'
-import { type TableReads, tablesReply, type TablesRequest, trackWithinMs } from '#schema/load/key-tables.ts'
+import {
+  type RowCount,
+  rowCounts,
+  type TableReads,
+  tablesReply,
+  type TablesRequest,
+  trackWithinMs,
+} from '#schema/load/key-tables.ts'
 import { areasOf } from '#schema/topology/layout.ts'
 import { reasonOf } from '#util/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -22,6 +29,24 @@ export async function trackTables(world: RunningWorld, prefix: string): Promise<
   } as const
   // A client that is down now reads the tables in full later.
   await Promise.allSettled(areasOf(world.topology).map(async (area) => world.gateway.control(`client.${area}`, track)))
+}
+
+/** Returns undefined if the statistics cannot be read. No verdict depends on them, and the search reports such a server. */
+export function countRows(world: RunningWorld): Promise<readonly RowCount[] | undefined> {
+  const count = { method: 'GET', path: '/tables/counts', reply: rowCounts, timeoutMs: trackWithinMs } as const
+  return world.gateway.control(`client.${world.topology.home}`, count).catch(() => undefined)
+}
+
+/** Returns the tables that have gained rows since the `earlier` counts. The servers must not have restarted since. */
+export async function measureGrowth(world: RunningWorld, earlier: readonly RowCount[]): Promise<TableReads['growth']> {
+  const later = await countRows(world)
+  if (later === undefined) return undefined
+  // The tables that differ only in an ID or a date have the same name.
+  const terms = [...later, ...earlier.map((table) => ({ ...table, count: -table.count }))]
+  return [...Map.groupBy(terms, ({ store, name }) => `${store} ${name}`).values()].flatMap((same) => {
+    const count = same.reduce((sum, term) => sum + term.count, 0)
+    return count > 0 ? { ...same[0]!, count } : []
+  })
 }
 
 /** Searches the tables for the keys. Returns the reason if the search failed. */

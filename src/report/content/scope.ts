@@ -131,6 +131,14 @@ function unverifiedTables(journals: readonly Journal[]): readonly string[] {
   ]
 }
 
+function uncheckedTables(journals: readonly Journal[]): readonly string[] {
+  const checked = new Set(journals.flatMap(({ keyTables }) => keyTables?.verified ?? []))
+  const names = [...new Set(journals.flatMap((journal) => journal.uncheckedTables ?? [])).difference(checked)]
+  if (names.length === 0) return []
+  const subject = `${names.length === 1 ? 'The table' : 'The tables'} ${nameSome(names)}`
+  return [`${subject} grew with the load, but ${wasOrWere(names.length)} not checked for lost writes.`]
+}
+
 function planGaps(journal: Journal): readonly string[] {
   const gaps = journal.rules.flatMap((result) => presentationOf(result).describeGaps?.(result, journal) ?? [])
   if (journal.rpoIsLowerBound)
@@ -181,6 +189,7 @@ export function gapsOf(...drills: readonly Journal[]): readonly string[] {
     ...thirdPartyGaps(journals),
     ...refusedCommits(journals),
     ...unverifiedTables(journals),
+    ...uncheckedTables(journals),
     ...journals.flatMap(planGaps),
     ...unselectedCases(drills.flatMap(({ cases = [] }) => cases)),
   ])

@@ -494,8 +494,10 @@ const dataSetJournal = z.object({
   roles: z.array(roleChange).readonly(),
   /** The services to or from which the workload caused no traffic. Absent if the traffic was not counted. */
   unexercised: z.array(z.string()).readonly().optional(),
-  /** The tables in which a written key was found. A table is `unverified` if it lacks some keys or deletes its rows. */
+  /** The tables in which a written key, or a reference to its row, was found. A table is `unverified` if it lacks some keys or deletes its rows. */
   keyTables: z.object({ verified: z.array(z.string()), unverified: z.array(z.string()).readonly() }).optional(),
+  /** The other tables that grew with the load. No row of theirs was checked for a write. */
+  uncheckedTables: z.array(z.string()).readonly().optional(),
   /** The number of acknowledged updates that were looked up on the read paths. Absent if the workload has no update. */
   updateCount: z.int().optional(),
   /** Present if the drill has compared an app's pages and files after a failover or a restore. */

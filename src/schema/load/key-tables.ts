@@ -20,6 +20,8 @@ const tableRows = z.object({
   expires: z.literal(true).optional(),
   /** Set for a Redis key whose entries have an order, and may repeat. */
   type: z.enum(['stream', 'list']).optional(),
+  /** Set if `rows` counts the rows that lack a key, but refer to a row with one. A table can have both entries. */
+  isChild: z.literal(true).optional(),
   /** By key, the number of rows that contain it. */
   rows: z.record(z.string(), z.int()),
 })
@@ -40,11 +42,18 @@ export const tablesReply = z.object({
   isOnlyRead: z.boolean(),
 })
 
+const rowCount = tableRows.pick({ store: true, name: true }).extend({ count: z.int() })
+export type RowCount = z.infer<typeof rowCount>
+/** GET /tables/counts returns the servers' statistics, or 503. Only the difference of two replies has a meaning. */
+export const rowCounts = z.array(rowCount).readonly()
+
 export const tableReads = z.object({
   /** The start of the search before the first fault; null if there was none. */
   beforeNs: nanoseconds.nullable(),
   before: z.array(tableRows).readonly(),
   after: z.array(tableRows).readonly(),
+  /** The rows that tables gained between the start of the load and that search, as their servers estimate them. */
+  growth: rowCounts.optional(),
   /** The reason why the rows are incomplete, or may not be final. */
   problem: z.string().optional(),
 })

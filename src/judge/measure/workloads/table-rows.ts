@@ -1,6 +1,6 @@
 // Compares the tables that hold the written keys, before the first fault and at the end.
 import type { FaultRecord } from '#schema/journal/journal.ts'
-import type { TableReads, TableRows } from '#schema/load/key-tables.ts'
+import type { RowCount, TableReads, TableRows } from '#schema/load/key-tables.ts'
 import { sinceMs, sinceMsOrNever } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import { returnNsOf } from '../history/fault-spans.ts'
@@ -32,6 +32,8 @@ export interface VerifiedTable extends Place {
    */
   readonly mayVary: boolean
   readonly role: Role
+  /** True if the rows only refer to a write by a foreign key. They are never duplicates. */
+  readonly isChild: boolean
 }
 
 /** A group of writes that are present in the same tables, and missing from the same others. */
@@ -52,6 +54,8 @@ export interface TableResult {
   readonly verified: readonly VerifiedTable[]
   /** The other tables with several keys, such as a queue or a pruned log. */
   readonly unverified: readonly string[]
+  /** The remaining tables that grew under the load. */
+  readonly unchecked: readonly string[]
   readonly partial: readonly PartialWrites<AckedWrite>[]
   /** The failed writes that have a row in a verified table, and those among them that lack other rows. */
   readonly begun: readonly ClientOperation[]
@@ -62,6 +66,7 @@ export interface TableResult {
 interface Table extends Pick<TableRows, 'store' | 'expires'> {
   readonly name: string
   readonly role: Role
+  readonly isChild: boolean
   readonly before: Rows
   readonly after: Rows
 }
@@ -89,13 +94,24 @@ function roleOf({ name, type }: TableRows): Role {
   return type === 'list' || logName.test(words.join(' ').toLowerCase()) ? 'log' : 'data'
 }
 
-function joinTables({ before, after }: TableReads): readonly Table[] {
-  const hasSeveralStores = new Set([...before, ...after].map(({ store }) => store)).size > 1
-  const labelOf = ({ name, store }: TableRows): string => (hasSeveralStores ? `${name} (${store})` : name)
-  return [...Map.groupBy([...after, ...before], labelOf)].map(([name, reads]) => ({
+/** Returns a function that names a table. It adds only what is needed to tell the entries of the search apart. */
+function labelsOf({ before, after }: TableReads): (table: Omit<TableRows, 'rows'>) => string {
+  const all = [...before, ...after]
+  const hasSeveralStores = new Set(all.map(({ store }) => store)).size > 1
+  return ({ name, store, isChild }) => {
+    const label = hasSeveralStores ? `${name} (${store})` : name
+    const alsoHasKeys = isChild && all.some((other) => !other.isChild && other.store === store && other.name === name)
+    return alsoHasKeys ? `${label} (by foreign key)` : label
+  }
+}
+
+function joinTables(tableReads: TableReads): readonly Table[] {
+  const { before, after } = tableReads
+  return [...Map.groupBy([...after, ...before], labelsOf(tableReads))].map(([name, reads]) => ({
     name,
     store: reads[0]!.store,
     role: roleOf(reads[0]!),
+    isChild: reads[0]!.isChild === true,
     expires: reads.find(({ expires }) => expires)?.expires,
     before: reads.find((read) => before.includes(read))?.rows ?? {},
     after: reads.find((read) => after.includes(read))?.rows ?? {},
@@ -160,6 +176,8 @@ function holdsEveryKey(table: Table, acks: Acks, faults: readonly FaultRecord[],
   const overtaken = writesOvertaken(acks.early, before).filter(({ key }) => held.has(key))
   const controls = [...acks.early.slice(0, policy.minControlWrites), ...overtaken]
   if (controls.length === 0) return false
+  // Other requests may add the rows that refer to an item, such as its views. The oldest items then have one by the end.
+  if (table.isChild && overtaken.some(({ key }) => !(key in before))) return false
   if (controls.every(({ key }) => key in after) || holdsLaterKeys(table, acks, held)) return true
   // A restore loses the newest rows, whereas a table that is pruned loses its oldest.
   const older = [...acks.early.slice(0, policy.minControlWrites), ...writesOvertaken(overtaken, after)]
@@ -185,13 +203,14 @@ function findRowsPerKey({ before, after }: Table, { early, late }: Acks): number
 /** @param existing the acknowledged writes that any place has */
 function verifyTable(table: Table, acks: Acks, source: TableSource, existing: readonly AckedWrite[]): VerifiedTable {
   const { evidence, faults, originNs, finalReads } = source
-  const { name, store, role, before, after } = table
+  const { name, store, role, isChild, before, after } = table
   const rowsPerKey = findRowsPerKey(table, acks)
   function mayBeChance(isOdd: (count: number) => boolean): boolean {
     const ratio = acks.late.filter(({ key }) => key in after && isOdd(after[key]!)).length / acks.late.length
     return ratio > 0 && (1 - ratio) ** acks.early.length > policy.symptomSignificance
   }
-  const [fewest, most] = [rowsPerKey ?? 1, rowsPerKey ?? Infinity]
+  const fewest = rowsPerKey ?? 1
+  const most = isChild ? Infinity : (rowsPerKey ?? Infinity)
   const minRows = mayBeChance((count) => count < fewest) ? 1 : fewest
   // A batch job may fill the table only every few minutes.
   const keepsUp = Object.keys(before).length > 0 && Object.keys(after).some((key) => !(key in before))
@@ -222,6 +241,7 @@ function verifyTable(table: Table, acks: Acks, source: TableSource, existing: re
     rowsPerKey,
     mayVary: mayBeChance((count) => count > most),
     role,
+    isChild,
   }
 }
 
@@ -274,11 +294,17 @@ export function checkTables(
   const verified = chosen.map((table) => verifyTable(table, divided, source, existing))
   const missing = new Map(verified.map((table) => [table.name, new Set(writesIn(missingAt(table)))]))
   const begun = unacked.filter((write) => isIn(chosen, write))
+  const hasSeveralKeys = ({ before, after }: Table): boolean => Object.keys({ ...before, ...after }).length >= 2
+  const unverified = tables.filter((table) => !chosen.includes(table) && !table.isChild && hasSeveralKeys(table))
+  const named = new Set([...chosen, ...unverified].map(({ name }) => name))
+  const labelOf = labelsOf(reads)
+  const grown = reads.growth?.filter(({ count }) => count >= policy.minGrownRows) ?? []
+  const isNamed = (table: RowCount): boolean =>
+    named.has(labelOf(table)) || named.has(labelOf({ ...table, isChild: true }))
   return {
     verified,
-    unverified: tables.flatMap((table) =>
-      chosen.includes(table) || Object.keys({ ...table.before, ...table.after }).length < 2 ? [] : table.name,
-    ),
+    unverified: unverified.map(({ name }) => name),
+    unchecked: grown.filter((table) => !isNamed(table)).map(labelOf),
     partial: groupPartial(existing, tables, ({ name }, write) => missing.get(name)?.has(write) === true),
     begun,
     partialUnacked: groupPartial(begun, chosen, (table, write) => verified[chosen.indexOf(table)]!.lacks(write)),
@@ -291,7 +317,7 @@ export function checkTables(
  * the job's effects are counted, because that count shows whether the job was really repeated.
  */
 export function classifyRepeats({ stack: { effect } }: DrillRecord, tables: TableResult | undefined) {
-  const verified = tables?.verified ?? []
+  const verified = tables?.verified.filter(({ isChild }) => !isChild) ?? []
   const data = verified.filter(({ role }) => role === 'data')
   const isDataCounted = data.some(({ rowsPerKey }) => rowsPerKey !== undefined)
   const isEffectCounted = effect !== undefined && (effect.isListed || (effect.isRead && isDataCounted))
