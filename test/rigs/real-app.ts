@@ -148,10 +148,10 @@ export class RealApp {
     return journal.parse(JSON.parse(this.read('drills/latest/journal.json')))
   }
 
-  /** The journals of the cases that the latest drill ran. */
+  /** The journals of the cases that the latest drill ran under load. */
   latestCases(): readonly Journal[] {
     const { cases = [] } = this.latestJournal()
-    return cases.flatMap((caseResult) => caseResult.journal ?? [])
+    return cases.flatMap(({ journal, isAtRest }) => (isAtRest ? [] : (journal ?? [])))
   }
 
   openWorld(): ReturnType<typeof openWorld> {
