@@ -67,8 +67,8 @@ void test("a team's plan begins with its alert, counts each write without a row 
   assert.doesNotMatch(page, /not-a-real/)
   assert.ok(journal.rpo['database']!.copyAgeMs! > 0)
   assert.match(resultOf(journal, 'rpo').target!, /^at most 7\.00 s/, 'the interval of the copies, and 5 s')
-  // The home page, the setup's note, and a note that was written in each region.
-  assert.match(resultOf(journal, 'pages-survive').reason, /^all 4 compared pages still work/)
+  // The home page, the setup's note, and a marker of the case at rest.
+  assert.match(resultOf(journal, 'pages-survive').reason, /^all 3 compared pages still work/)
   const verified = journal.state!.rows.filter(({ state }) => state === 'verified').map(({ location }) => location)
   assert.deepEqual(verified, ['db', 'app:/static', 'app:/tmp/attachments', 'app'])
 })
