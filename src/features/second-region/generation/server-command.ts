@@ -7,7 +7,7 @@ import type { ComposeService } from '#compose/load/compose-model.ts'
 import type { Image } from '#compose/build/images.ts'
 
 /** The folder of the options file. It is a volume, because the container's own file system may be read-only. */
-const optionsFolder = posix.dirname(replicaOptionsFile)
+export const optionsFolder = posix.dirname(replicaOptionsFile)
 
 /** Compose splits a command that is text into words, as a shell would. */
 function wordsOf(command: unknown): readonly string[] {

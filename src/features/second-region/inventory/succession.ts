@@ -6,6 +6,7 @@ import { findScheme } from '#databases/registry.ts'
 import type { Observation, ObserverScope } from '#extensions/observer.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
 import { dumpFolder } from '../generation/generate.ts'
+import { optionsFolder } from '../generation/server-command.ts'
 import { ReplicatedStore } from '../operator/replicas.ts'
 import { readPrimaryRegion } from '../operator/state.ts'
 import { maxDataAgeMs, type SecondRegion } from '../topology.ts'
@@ -64,7 +65,7 @@ function successionOf(world: ComposeWorld, secondRegion: SecondRegion, { signal 
       const state = findContainer(await world.containers(), successor)?.state
       return { name: successor.service, wasStarted: state !== 'created' }
     },
-    transferFolders: secondRegion.pattern === 'backup' ? [dumpFolder] : [],
+    transferFolders: secondRegion.pattern === 'backup' ? [optionsFolder, dumpFolder] : [optionsFolder],
     copies: {
       withinMs: maxDataAgeMs(secondRegion),
       pathsOf: (name) => copies.filter(({ service }) => service === name).map(({ path }) => path),
