@@ -12,6 +12,7 @@ import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { runScript } from '#test/rigs/run-script.ts'
 import { benchFootprint } from './footprint.ts'
 import { benchJudgment } from './judgment.ts'
+import { benchManifest } from './manifest.ts'
 import { benchWan } from './wan.ts'
 import { type BenchCommandOptions, benchScale, runBenchmark } from './worlds.ts'
 
@@ -20,6 +21,7 @@ const listed = {
   footprint: { summary: 'CPU and memory of any stack and of the testbed, idle and under load' },
   scale: { summary: 'resource use by region count, and WAN capacity' },
   judgment: { summary: 'CPU time of the verdict and the reports, by the length of a drill' },
+  manifest: { summary: 'time and memory of a manifest of ten million rows, and of 200,000 files' },
 }
 
 interface Options extends BenchCommandOptions {
@@ -30,6 +32,7 @@ interface Options extends BenchCommandOptions {
 
 async function bench(name: keyof typeof listed, options: Options): Promise<void> {
   if (name === 'judgment') return benchJudgment()
+  if (name === 'manifest') return benchManifest()
   if (name === 'scale' && (options.topology ?? options.pattern) !== undefined)
     throw new UserError(`--topology and --pattern apply only to wan and footprint; omit them for ${name}`)
   if (name !== 'scale' && options.set.length > 0)

@@ -12,8 +12,7 @@ import { readStorage } from '#world/docker/world-containers.ts'
 /** It has the same tools as the image that a world uses. */
 export const toolImage = 'firedrill-redis'
 
-export function openManifests() {
-  const docker = new Dockerode()
+export function openManifests(docker = new Dockerode()) {
   const scratch = mkdtempDisposableSync(join(tmpdir(), 'firedrill-manifest-'))
   const { signal } = new AbortController()
   const operations: Partial<ComposeWorld> = {
