@@ -1,5 +1,8 @@
 // A manifest of files covers every name and size, in a container that has never run.
 import assert from 'node:assert/strict'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { compareFiles } from '#compose/state/manifest/files.ts'
 import { worldLabel } from '#world/docker/world-containers.ts'
@@ -43,4 +46,25 @@ test('files with odd names are compared in their innermost folders', async () =>
   assert.deepEqual(await compareFiles(before, after, ['/usr/local/bin/sort']), [
     { ...unchanged, path: '/usr/local/bin/sort', total: 1 },
   ])
+})
+
+test('a single mounted file is listed, and a folder that the first start would create is empty', async () => {
+  await using rig = await Rig.open('manifest')
+  using manifests = openManifests()
+  using host = mkdtempDisposableSync(join(tmpdir(), 'firedrill-binds-'))
+  const key = join(host.path, 'key')
+  writeFileSync(key, 'first')
+  const binds = [`--volume=${key}:/etc/app.key`, `--volume=${join(host.path, 'absent')}:/uploads`]
+  const owner = await docker('create', `--label=${worldLabel}=${rig.name}`, ...binds, toolImage, 'true')
+  const paths = ['/etc/app.key', '/uploads']
+  const before = await manifests.ofFiles(owner, paths)
+  writeFileSync(key, 'other')
+  const compared = await compareFiles(before, await manifests.ofFiles(owner, paths), paths)
+  assert.deepEqual(
+    compared.map(({ total, different }) => [total, different]),
+    [
+      [1, 1],
+      [0, 0],
+    ],
+  )
 })
