@@ -33,7 +33,10 @@ test('an incomplete dump fails at rest and stops the drill, and a complete one p
   app.set('outside', ['backups'])
   app.set('setup', [...app.example.setup, { in: 'db', command: ['psql', '-U', 'notes', '-c', data] }])
 
-  app.write('restore.yaml', runbookWith('--exclude-table=large_orders', `-c 'DELETE FROM public.orders WHERE id > 1000'`))
+  app.write(
+    'restore.yaml',
+    runbookWith('--exclude-table=large_orders', `-c 'DELETE FROM public.orders WHERE id > 1000'`),
+  )
   const output = await app.firedrill(1, 'run', 'restore.yaml')
   assert.match(output.replaceAll(/\s+/g, ' '), /orders lacks 1,000 of 2,000 rows.*the view large_orders is missing/)
   const statuses = app.latestJournal().cases!.map(({ name, status }) => `${name} ${status}`)
