@@ -7,6 +7,9 @@ import type { RunningWorld } from '#world/running-world.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import type { Progress } from './progress.ts'
 
+/** The app has stopped, the transfers have become current, or the successors have been promoted. */
+export type StopMoment = 'stopped' | 'current' | 'promoted'
+
 export interface ObserverScope {
   readonly world: RunningWorld
   /** The runbook, without passwords. */
@@ -58,6 +61,8 @@ export interface Observation {
   readBeforeStep?(record: DrillRecord, step: SingleStep): Promise<Evidence>
   /** Like `read`, before every step of the runbook or its recovery plan. It delays them, so use it only at rest. */
   readBeforeEachStep?(record: DrillRecord, step: SingleStep): Promise<Evidence>
+  /** Like `read`, while a planned switchover keeps the app stopped. It lengthens the outage. */
+  readDuringStop?(record: DrillRecord, moment: StopMoment): Promise<Evidence>
   /** Like `read`, once the load has ended. Permanent faults are still active, and no service has been repaired. */
   readAfterLoad?(record: DrillRecord): Promise<Evidence>
   /**

@@ -22,7 +22,7 @@ import type { DrillRecord } from '#judge/measure/record.ts'
 import type { Rule } from '#judge/rules/rule.ts'
 import type { Problem } from '#schema/problem.ts'
 import type { Note, Progress } from './progress.ts'
-import type { Observer } from './observer.ts'
+import type { Observer, StopMoment } from './observer.ts'
 
 export interface TopologyDraft {
   /** The settings, with the defaults that depend on other settings, and with paths resolved against the file's folder. */
@@ -113,6 +113,8 @@ export interface CommandListener {
    * only by a load client that is sending load.
    */
   promoted?(service: string, region: Region): Promise<void>
+  /** Set if the drill compares the data while a switchover keeps the app stopped. */
+  readonly compareData?: ((moment: StopMoment) => Promise<void>) | undefined
   /** @param failed the error message, or null on success */
   ended?(dataSet: string, failed: string | null): Promise<void>
 }

@@ -122,31 +122,29 @@ export const secondRegionEntries: readonly Entry[] = [
     caughtBy: /^plan-works the step "Flush the log" failed: nobody can reach db/,
     why: 'The script runs in region a, which is cut off.',
   }),
-  // The next five records predate the case at rest, and have samples of rows. A new recording of each fails at rest,
-  // because its table is lost, and needs that truth.
   recoveryPlan('deleted-rows', {
-    verdict: 'unknown',
-    caughtBy: /^parts-survive .*db:recipients/,
-    why: 'A script deletes the rows of a table that no request uses. The server cannot tell that from the work of the app.',
+    verdict: 'fail',
+    caughtBy: /^parts-survive db:recipients was lost/,
+    why: 'A script deletes the rows of a table that no request uses.',
   }),
   recoveryPlan('updated-rows', {
-    verdict: 'unknown',
-    caughtBy: /^parts-survive (?!.*db:starts).*db:recipients/,
+    verdict: 'fail',
+    caughtBy: /^parts-survive db:recipients was lost/,
     why: 'A script overwrites a row that no request uses. The app updates a row of another table when it starts.',
   }),
   recoveryPlan('updated-notes', {
-    verdict: 'unknown',
-    caughtBy: /^parts-survive nothing shows that db:notes and scheduler would survive/,
+    verdict: 'fail',
+    caughtBy: /^parts-survive db:notes was lost/,
     why: 'A script hides the newest notes, which the load wrote. No request reads that column.',
   }),
   recoveryPlan('reset-total', {
-    verdict: 'unknown',
-    caughtBy: /^parts-survive nothing shows that db:totals and scheduler would survive/,
+    verdict: 'fail',
+    caughtBy: /^parts-survive db:totals was lost/,
     why: 'While the app is stopped, a script overwrites a value that each write changes.',
   }),
   recoveryPlan('rewound-sequence', {
-    verdict: 'unknown',
-    caughtBy: /^parts-survive nothing shows that db:tags and scheduler would survive/,
+    verdict: 'fail',
+    caughtBy: /^parts-survive db:tags was lost/,
     why: 'A script sets back the sequence of a table to which the load adds nothing.',
   }),
   mariadbPlan('complete', [], {

@@ -1,22 +1,15 @@
 // Holds the app still during a case at rest, and takes a manifest at each of the moments that the judge compares.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import type { Observation, ObserverScope } from '#extensions/observer.ts'
+import type { Observation } from '#extensions/observer.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
 import type { RestEvidence } from '#schema/record/manifests.ts'
 import type { SingleStep } from '#schema/runbook/runbook.ts'
 import { injectsMainFault, methodLeaves } from '#schema/runbook/runbook-steps.ts'
-import { type ComposeWorld, findContainer } from '../health.ts'
-import type { Definition } from '../load/definition.ts'
 import type { Instance } from '../topology.ts'
 import { HeldApps } from './held-apps.ts'
-import { type Holders, statedPathsOf, type Succession } from './inventory.ts'
-import { canListStore } from './manifest/stores.ts'
-import type { Recovery } from './recovery.ts'
-import { compareStackManifests, type HeldData, type StackManifest, takeStackManifest } from './stack-manifest.ts'
-import { urlOfStore } from './store-mounts.ts'
+import { HeldManifests, type MoveScene } from './held-data.ts'
+import type { Holders } from './inventory.ts'
+import type { StackManifest } from './stack-manifest.ts'
 
 /** The inventory and the pages, which a case at rest shares with other drills. */
 export interface StateComparer {
@@ -27,28 +20,19 @@ export interface StateComparer {
   compareAtRest(record: DrillRecord, atRest: RestEvidence, options: Readonly<{ mayServe: boolean }>): Promise<void>
 }
 
-export interface RestScene {
-  readonly world: ComposeWorld
-  readonly scope: ObserverScope
-  readonly definition: Definition
-  readonly succession: Succession
-  readonly recovery: Recovery
+export interface RestScene extends MoveScene {
   readonly state: StateComparer
 }
 
 const isCommand = ({ exec, http, manual }: SingleStep): boolean => (exec ?? http ?? manual) !== undefined
 const isNamed = ({ service, source }: Instance, name = ''): boolean => [service, source].includes(name.split('.')[0]!)
 
-function listableUrlOf(definition: Definition, instance: Instance): string | undefined {
-  const url = urlOfStore(definition, instance)
-  return url !== undefined && canListStore(url) ? url : undefined
-}
-
 export class RestObservation implements Observation {
   readonly #scene: RestScene
   readonly #held: HeldApps
-  #scratch = ''
-  #data: readonly HeldData[] = []
+  /** Opened before the first step. */
+  #manifests!: HeldManifests
+  readonly #cleanup = new AsyncDisposableStack()
   #evidence: RestEvidence
   /** The manifest from the start of the hold. Undefined once a command may have changed the data. */
   #first: StackManifest | undefined
@@ -64,19 +48,12 @@ export class RestObservation implements Observation {
   }
 
   readBeforeMethod(record: DrillRecord): Promise<Evidence> {
-    const { state, scope, definition, succession, recovery } = this.#scene
+    const { state, scope, recovery } = this.#scene
     return state.attempt(async () => {
-      this.#scratch = await mkdtemp(join(tmpdir(), 'firedrill-manifests-'))
-      this.#data = [...(await state.listHolders(record))].map(([holder, storage]) => {
-        const own = storage.mounts.filter(({ place }) => place !== 'shared')
-        const name = succession.namesIn(definition)(holder)[0]!
-        const volumes = own.filter(({ place }) => place !== 'container').map(({ path }) => path)
-        const folders = [...new Set([...volumes, ...statedPathsOf(definition, succession, name)])]
-        return { holder, url: listableUrlOf(definition, holder), mounts: own.map(({ path }) => path), folders }
-      })
+      this.#manifests = this.#cleanup.use(await HeldManifests.open(this.#scene, await state.listHolders(record)))
       await scope.progress.step('Hold the app still, and take a manifest', async () => {
         await this.#held.hold()
-        this.#first = await this.#takeOfHolders()
+        this.#first = await this.#manifests.takeOfHolders()
       })
       const steps = methodLeaves(scope.runbook).map(({ step }) => step)
       // A step that runs in parallel with the loss must not have to wait for the manifest.
@@ -105,7 +82,7 @@ export class RestObservation implements Observation {
       const earlier = this.#beforeCommands
       if (earlier !== undefined)
         await scope.progress.step("Compare the data after the commands that followed the app's start", async () => {
-          const aroundCommands = await this.#compare(earlier, await this.#takeOfSuccessors(record))
+          const aroundCommands = await this.#manifests.compare(earlier, await this.#manifests.takeOfSuccessors(record))
           this.#evidence = { ...this.#evidence, aroundCommands }
         })
       await this.#release(record)
@@ -117,7 +94,7 @@ export class RestObservation implements Observation {
   }
 
   async stop(): Promise<void> {
-    if (this.#scratch !== '') await rm(this.#scratch, { recursive: true, force: true })
+    await this.#cleanup.disposeAsync()
     await this.#held.release()
   }
 
@@ -125,11 +102,15 @@ export class RestObservation implements Observation {
     const { scope, recovery } = this.#scene
     await scope.progress.step('Wait until the transfers are current, and take a manifest', async () => {
       await this.#held.hold()
-      const first = this.#first ?? (await this.#takeOfHolders())
+      const first = this.#first ?? (await this.#manifests.takeOfHolders())
       const stale = (await recovery.makeCurrent?.()) ?? []
       const staleTransfers = stale.map(({ location, reason }) => ({ location, reason: scope.redact(reason) }))
-      this.#beforeLoss = await this.#takeOfHolders()
-      this.#evidence = { ...this.#evidence, staleTransfers, whileHeld: await this.#compare(first, this.#beforeLoss) }
+      this.#beforeLoss = await this.#manifests.takeOfHolders()
+      this.#evidence = {
+        ...this.#evidence,
+        staleTransfers,
+        whileHeld: await this.#manifests.compare(first, this.#beforeLoss),
+      }
     })
   }
 
@@ -148,23 +129,23 @@ export class RestObservation implements Observation {
       await this.#release(record)
     }
     if (isCommand(step) && this.#evidence.afterMove !== undefined)
-      this.#beforeCommands ??= await this.#takeOfSuccessors(record)
+      this.#beforeCommands ??= await this.#manifests.takeOfSuccessors(record)
   }
 
   /** A store that is stopped cannot be listed. The proof of its fault has to suffice. */
   async #checkLoss(record: DrillRecord): Promise<void> {
-    const stores = [...(await this.#findSuccessors(record))].filter(([{ url }]) => url !== undefined)
-    const beforeRestore = await this.#compare(this.#beforeLoss!, await this.#take(new Map(stores)))
+    const stores = [...(await this.#manifests.findSuccessors(record))].filter(([{ url }]) => url !== undefined)
+    const beforeRestore = await this.#manifests.compare(this.#beforeLoss!, await this.#manifests.take(new Map(stores)))
     this.#evidence = { ...this.#evidence, beforeRestore }
   }
 
   async #compareSuccessors(record: DrillRecord): Promise<void> {
     const { scope, recovery } = this.#scene
     await scope.progress.step('Compare the data', async () => {
-      const successors = await this.#findSuccessors(record)
+      const successors = await this.#manifests.findSuccessors(record)
       for (const [{ url }, server] of successors) if (url !== undefined) await recovery.waitForStore?.(server)
       const running = await this.#held.findInState('running', this.#survivingApps(record))
-      const afterMove = await this.#compare(this.#beforeLoss!, await this.#take(successors))
+      const afterMove = await this.#manifests.compare(this.#beforeLoss!, await this.#manifests.take(successors))
       this.#evidence = { ...this.#evidence, afterMove, hasAppRun: this.#isReleased || running.length > 0 }
     })
   }
@@ -177,35 +158,5 @@ export class RestObservation implements Observation {
   async #release(record: DrillRecord): Promise<void> {
     this.#isReleased = true
     await this.#held.release(this.#survivingApps(record))
-  }
-
-  /** Omits a store whose successor does not run. The inventory reports that. */
-  async #findSuccessors(record: DrillRecord): Promise<ReadonlyMap<HeldData, Instance>> {
-    const { world, recovery } = this.#scene
-    const containers = await world.containers()
-    const pairs = this.#data.flatMap((data) => {
-      const successor = recovery.successorOf(data.holder, record)
-      if (successor === undefined) return []
-      const canBeListed = data.url === undefined || findContainer(containers, successor)?.state === 'running'
-      return canBeListed ? [[data, successor] as const] : []
-    })
-    return new Map(pairs)
-  }
-
-  #takeOfHolders(): Promise<StackManifest> {
-    return this.#take(new Map(this.#data.map((data) => [data, data.holder])))
-  }
-
-  async #takeOfSuccessors(record: DrillRecord): Promise<StackManifest> {
-    return this.#take(await this.#findSuccessors(record))
-  }
-
-  #take(places: ReadonlyMap<HeldData, Instance>): Promise<StackManifest> {
-    const { world, scope } = this.#scene
-    return takeStackManifest({ world, scratch: this.#scratch, redact: scope.redact, signal: scope.signal }, places)
-  }
-
-  #compare(before: StackManifest, after: StackManifest): ReturnType<typeof compareStackManifests> {
-    return compareStackManifests(before, after, this.#scene.scope.redact)
   }
 }

@@ -1,6 +1,6 @@
 // Finds the state that stays behind when other containers, or a restored store, take over.
 import type { DrillRecord } from '#judge/measure/record.ts'
-import type { Observation, Observer, ObserverScope } from '#extensions/observer.ts'
+import type { Observation, Observer, ObserverScope, StopMoment } from '#extensions/observer.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type ComparedPage, type DroppedPage, locationOf, type StateComparison } from '#schema/record/app-state.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
@@ -18,6 +18,8 @@ import { type ComposeWorld, findContainer } from '../health.ts'
 import { type ComposeTopology, hasHttpWorkload } from '../topology.ts'
 import { reloadDefinition } from '../load/definition.ts'
 import { RestObservation, type StateComparer } from './at-rest.ts'
+import type { MoveScene } from './held-data.ts'
+import { PlannedStop } from './planned-stop.ts'
 import { restoreOf } from './recovery.ts'
 import { browserOf, nameOf, type Site } from './browser.ts'
 import { type Budget, type CollectedPage, collectPages, sendFirstRequest } from './collect.ts'
@@ -75,6 +77,7 @@ class StateObservation implements Observation, StateComparer {
   readonly #world: ComposeWorld
   readonly #scope: ObserverScope
   readonly #succession: Succession
+  readonly #loadScene: () => Promise<MoveScene>
   readonly #redact: Redact
   /** The client areas. Those outside the regions come first, because no fault isolates them. */
   readonly #areas: readonly Area[]
@@ -88,14 +91,17 @@ class StateObservation implements Observation, StateComparer {
   /** The number of comparisons with former holders. */
   #earlierComparisons = 0
   #comparedChanges = 0
+  /** The manifests of the current move, if it is a planned switchover. */
+  #stop: PlannedStop | undefined
   #collectedMs: number | undefined
   #isCutShort = false
   #error: string | undefined
   /** The latest queued task, through which steps in parallel branches take turns. */
   #latest: Promise<unknown> = Promise.resolve()
 
-  constructor(world: ComposeWorld, scope: ObserverScope, succession: Succession) {
+  constructor(world: ComposeWorld, scope: ObserverScope, succession: Succession, loadScene: () => Promise<MoveScene>) {
     this.#world = world
+    this.#loadScene = loadScene
     this.#succession = succession
     this.#scope = scope
     this.#redact = (text) => redactMarked(scope.redact(text), new Set())
@@ -132,6 +138,19 @@ class StateObservation implements Observation, StateComparer {
       if (isPlannedMove) await this.#addPages(area, budgets.later)
       await this.#prepareMove(record)
     })
+  }
+
+  readDuringStop(record: DrillRecord, moment: StopMoment): Promise<Evidence> {
+    return this.attempt(async () => {
+      if (moment !== 'stopped') return this.#stop?.compare(record, moment)
+      await this.stop()
+      if (this.#holders !== undefined) this.#stop = await PlannedStop.begin(await this.#loadScene(), this.#holders)
+    })
+  }
+
+  async stop(): Promise<void> {
+    await this.#stop?.[Symbol.asyncDispose]()
+    this.#stop = undefined
   }
 
   /** Compares the state before the heal, which may return the traffic to the containers that have it. */
@@ -244,6 +263,7 @@ class StateObservation implements Observation, StateComparer {
 
   /** Lists the files while their containers still run, and keeps the login of each area that may be the last to work. */
   async #prepareMove(record: DrillRecord): Promise<void> {
+    await this.stop()
     const [page] = this.#pages
     const keepLogin = async (area: Area) =>
       page && this.#siteIn(area).browse(page.address, { login: 'current', keepsLogin: true })
@@ -254,7 +274,7 @@ class StateObservation implements Observation, StateComparer {
     this.#comparedChanges = countChanges(record)
   }
 
-  async #compare(record: DrillRecord, area: Area, atRest?: RestEvidence): Promise<void> {
+  async #compare(record: DrillRecord, area: Area, atRest = this.#stop?.evidence): Promise<void> {
     if (this.#holders === undefined || countChanges(record) === this.#comparedChanges) return
     const [world, site] = [this.#world, this.#siteIn(area)]
     const { revisited, hasLogin, loginError } = await revisitPages(this.#pages, site, (ms) => world.sleep(ms))
@@ -289,7 +309,7 @@ class StateObservation implements Observation, StateComparer {
   }
 }
 
-/** @param recoveryOf describes the recovery to a case at rest */
+/** @param recoveryOf describes the recovery to the comparison of manifests */
 export async function observeState(
   scope: ObserverScope,
   succession: Succession,
@@ -298,12 +318,13 @@ export async function observeState(
   const world = scope.world as ComposeWorld
   const isAtRest = scope.runbook.case?.isAtRest === true
   if (!isAtRest && !mayLeaveStateBehind(world.topology, scope.runbook)) return undefined
-  const state = new StateObservation(world, scope, succession)
+  async function loadScene(): Promise<MoveScene> {
+    const definition = await reloadDefinition(world.topology)
+    return { world, scope, definition, succession, recovery: recoveryOf(world, definition, scope.signal) }
+  }
+  const state = new StateObservation(world, scope, succession, loadScene)
   if (hasPages(world.topology)) await scope.progress.step("Collect the app's pages", () => state.collect())
-  if (!isAtRest) return state
-  const definition = await reloadDefinition(world.topology)
-  const recovery = recoveryOf(world, definition, scope.signal)
-  return new RestObservation({ world, scope, definition, succession, recovery, state })
+  return isAtRest ? new RestObservation({ ...(await loadScene()), state }) : state
 }
 
 /** Whoever gives the stack a manual failover knows its succession, and calls `observeState` with that. */

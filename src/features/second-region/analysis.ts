@@ -12,6 +12,7 @@ import {
   type LeafStep,
   methodLeaves,
 } from '#schema/runbook/runbook-steps.ts'
+import { comparisonPhase } from './evidence.ts'
 import { regionA, twinOf } from './topology.ts'
 import type { ComposeTopology } from '#compose/topology.ts'
 import { copierOf, writerOf } from './generation/generate.ts'
@@ -63,6 +64,7 @@ const phasesByKind: Readonly<Record<string, string>> = {
 function classify(input: Input, { at, phase }: CommandStep): Pick<ExecutedPart, 'phase' | 'kind'> {
   const { runbook } = input.record
   const isAmong = (leaves: readonly LeafStep[]): boolean => leaves.some((leaf) => leaf.at === at)
+  if (phase === comparisonPhase) return { phase, kind: 'overhead' }
   if (at === undefined) return { phase, kind: phase === preparationPhase ? 'preparation' : 'measured' }
   if (isAmong(alertLeaves(runbook))) return { phase: 'detection', kind: 'detection' }
   if (phase === 'hold' && isAmong(leadingLeaves(runbook))) return { phase: 'decision (assumed)', kind: 'assumed' }

@@ -53,3 +53,6 @@ const regionEvidence = z.object({
 export type RegionEvidence = z.infer<typeof regionEvidence>
 
 export const regionEvidenceOf = ({ custom = {} }: Evidence): RegionEvidence => regionEvidence.parse(custom)
+
+/** The phase of a switchover's steps in which firedrill takes a manifest. */
+export const comparisonPhase = 'test overhead'

@@ -63,6 +63,7 @@ export function stateReportOf(drill: Drill): StateReport | undefined {
   })
   return {
     comparedPages: countCompared(drill),
+    hasComparedStop: moves.some(({ command, atRest }) => command === 'switchover' && atRest !== undefined) || undefined,
     takeover: describeTakeover(parts),
     rows: parts.map(rowOf),
     brokenPages: moves.flatMap(({ command, broken, isConclusive }) =>

@@ -55,12 +55,13 @@ function describeCauses({ needed, suspected, loginError }: Move, subject: string
   return sentences.map((sentence) => `. ${sentence}`).join('')
 }
 
-function judgeMove(move: Move): Outcome | null {
+function judgeMove(move: Move, { context }: Drill): Outcome | null {
   const { pages, broken, unanswered, suspected, isConclusive, command } = move
   const when = command === 'failback' ? ' after the failback' : ''
+  const isAtRest = context.record.runbook.case?.isAtRest === true
   // The rules about outages judge an app that did not work at all.
   if (!isConclusive)
-    return suspected.length === 0 && move.atRest === undefined
+    return suspected.length === 0 && !isAtRest
       ? null
       : unknown(`the app did not work${when}${describeCauses(move, 'It')}`)
   const isCertain = ({ symptom }: JudgedPage): boolean => symptom.isCertain
@@ -84,10 +85,13 @@ function judgeCrawl(dropped: readonly DroppedPage[] = []): Outcome | null {
   )
 }
 
-function findProblems({ moves, context: { record } }: Drill): readonly Outcome[] {
-  const { runbook, evidence, steps, interruption } = record
+function findProblems(drill: Drill): readonly Outcome[] {
+  const { moves, context } = drill
+  const { runbook, evidence, steps, interruption } = context.record
   const { error, droppedPages } = evidence.appState!
-  const outcomes = moves.filter(({ isServing }) => isServing || !expectsFinalOutage(runbook)).map(judgeMove)
+  const outcomes = moves
+    .filter(({ isServing }) => isServing || !expectsFinalOutage(runbook))
+    .map((move) => judgeMove(move, drill))
   // A page that one move has broken usually stays broken.
   const first =
     outcomes.find((outcome) => outcome?.status === 'fail') ?? outcomes.find(Boolean) ?? judgeCrawl(droppedPages)

@@ -168,7 +168,7 @@ function describeUnmeasured({ verdict }: Journal): string {
 /** Whether a store has moved in a drill without a case at rest. */
 function lacksComparison({ state, cases, isAtRest }: Journal): boolean {
   const hasComparison = isAtRest || cases?.some((result) => result.isAtRest && result.journal !== undefined)
-  return state !== undefined && !hasComparison
+  return state !== undefined && !state.hasComparedStop && !hasComparison
 }
 
 /**

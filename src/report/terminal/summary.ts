@@ -359,7 +359,10 @@ function retryRows(journal: Journal, rerun: string | undefined): readonly Row[] 
   const cases = listedCases(journal) ?? []
   if (verdict === 'pass' || rerun === undefined) return []
   const [first, second] = cases.filter(({ status }) => status === 'fail' || status === 'unknown')
-  if (first === undefined) return [commandRow('Retry', rerun)]
+  if (first === undefined) {
+    const isRestOnly = journal.isAtRest && journal.cases?.some(({ status }) => status === 'not-selected')
+    return [commandRow('Retry', isRestOnly ? `${rerun} --case ${journal.case}` : rerun)]
+  }
   const suspect = suspectOf(first, cases)
   const rows = [commandRow('Retry', `${rerun} --case ${suspect === undefined ? '' : `${suspect},`}${first.name}`)]
   if (second !== undefined && overviewOf(journal) === undefined) rows.push(commandRow('Retry all', `${rerun} --failed`))

@@ -8,7 +8,7 @@ import { type Drill, measureHistory } from '#judge/measure/measure.ts'
 import { sampleDurationMs } from '#judge/measure/metrics/error-rate.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { serviceRecoveryLimitMs } from '#judge/measure/services/services.ts'
-import type { Observation } from '#extensions/observer.ts'
+import type { Observation, StopMoment } from '#extensions/observer.ts'
 import { judgeExtensionsOf, waitLimitMs } from '#extensions/registry.ts'
 import { stableAtEnd } from '#judge/rules/observation-time.ts'
 import type { Period } from '#judge/rules/rule.ts'
@@ -186,6 +186,14 @@ export class LiveJudge {
 
   readBeforeEachStep(step: SingleStep): Promise<void> {
     return this.#readOnce('readBeforeEachStep', (observation, record) => observation.readBeforeEachStep!(record, step))
+  }
+
+  /** Undefined in a game day, or if no observer reads during a planned stop. */
+  get readDuringStop(): ((moment: StopMoment) => Promise<void>) | undefined {
+    if (this.#source.runbook.traits?.hasUnplannedSteps) return undefined
+    if (this.#observations.every((observation) => observation.readDuringStop === undefined)) return undefined
+    return (moment) =>
+      this.#readOnce('readDuringStop', (observation, record) => observation.readDuringStop!(record, moment))
   }
 
   readAfterLoad(): Promise<void> {

@@ -9,7 +9,7 @@ export function recordCommand(
   kind: string,
   progress: Map<string, CommandProgress>,
   onSent: (atNs: bigint) => void,
-): Required<Omit<CommandListener, 'signal' | 'report'>> {
+): Required<Omit<CommandListener, 'signal' | 'report' | 'compareData'>> {
   return {
     async onSend(dataSet, to) {
       const of = collector.loads.length === 1 ? '' : ` of ${dataSet}`

@@ -509,7 +509,7 @@ export class StepRunner {
       this.#startedNs.set(at, sentNs)
       onSent()
     })
-    const listener = { ...recorder, signal: branch.signal, report: note }
+    const listener = { ...recorder, signal: branch.signal, report: note, compareData: this.judge.readDuringStop }
     if (action.kind !== 'failover' || runbook.failover === undefined)
       return await stack.operate(world, command, listener)
     // Unlike the method's, the plan's traffic steps are not undone at the end of the drill.

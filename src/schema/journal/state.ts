@@ -28,6 +28,8 @@ export type StateRow = z.infer<typeof stateRow>
 export const stateReport = z.object({
   /** The number of pages, images and downloads that were compared. */
   comparedPages: z.int(),
+  /** Set if the manifests of a planned switchover were compared. */
+  hasComparedStop: z.boolean().optional(),
   /** How the other region took over, such as `db was promoted in region b`. Absent unless that was observed. */
   takeover: z.string().optional(),
   /** The inventory, with the worst parts first. */

@@ -78,5 +78,6 @@ export async function observeTransfers(scope: ObserverScope): Promise<Observatio
   const world = scope.world as ComposeWorld
   const { secondRegion } = world.topology
   if (secondRegion === undefined) return undefined
-  return observeState(scope, successionOf(world, secondRegion, scope), scope.runbook.failover ? failoverOf : undefined)
+  const isRestore = scope.runbook.case?.isAtRest === true && scope.runbook.failover === undefined
+  return observeState(scope, successionOf(world, secondRegion, scope), isRestore ? undefined : failoverOf)
 }

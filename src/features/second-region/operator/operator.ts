@@ -1,10 +1,11 @@
 // Builds the standby of a generated second region, and makes the planned moves between the regions. A failover is a list
 // of ordinary steps instead (recovery-plan.ts).
+import type { StopMoment } from '#extensions/observer.ts'
 import type { CommandListener, OperatorCommand } from '#extensions/stack.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { keepStopped, liftFence } from '#world/fence.ts'
 import { backlogReply } from '#schema/load/effect.ts'
-import type { StandbyFailure } from '../evidence.ts'
+import { comparisonPhase, type StandbyFailure } from '../evidence.ts'
 import { locationOf } from '#schema/record/app-state.ts'
 import type { RestEvidence } from '#schema/record/manifests.ts'
 import type { CommandStep } from '#schema/record/timeline.ts'
@@ -122,17 +123,26 @@ export class RegionOperator {
       await this.#createReplicas(from, to)
     }
     await this.#step('drain', `Stop the app in region ${formatList(serving)}`, () => this.#stopApps(serving))
+    await this.#compareData(to, 'stopped', `Take a manifest of region ${from}`)
     await this.#step('catch-up', `Wait until region ${to} has every write and file`, () =>
       settleAllOrThrow([...this.#stores.map((store) => store.catchUp(from, to)), this.#copyNow(to)]),
     )
+    await this.#compareData(to, 'current', `Check that the data of region ${from} stands still`)
     await this.#step('fence', `Stop ${formatList(namesOf(this.#storesIn(from)))}`, async () => {
       await writeStandbyState(this.#world, { hasStandby: false })
       await this.#stop(this.#storesIn(from))
       await this.#inCopiers(to, 'unfollow')
     })
     await this.#promote(to)
+    await this.#compareData(to, 'promoted', `Compare the data of region ${to}`)
     await this.#serveFrom(to)
     if (to === regionA) await this.#makeStandby()
+  }
+
+  /** Region a is always rebuilt from a snapshot, so only a move to region b tests the transfers. */
+  async #compareData(to: Region, moment: StopMoment, title: string): Promise<void> {
+    const { compareData } = this.#listener
+    if (compareData !== undefined && to === regionB) await this.#step(comparisonPhase, title, () => compareData(moment))
   }
 
   /** Brings region b into the state of the pattern. None of the user's services runs there. */

@@ -116,3 +116,19 @@ test('the inventory under load includes what the case at rest has left open', ()
   assert.equal(resultOf(journal, 'parts-survive').status, 'unknown')
   assert.match(journal.state!.block, /- orders$/)
 })
+
+function judgeSwitchover(afterMove: RestEvidence['afterMove'], items: readonly StateItem[] = [database, folder]) {
+  const atRest = { whileHeld: holders(), afterMove, staleTransfers: [] }
+  return measure(compared([], items, { command: 'switchover', atRest }))
+}
+
+void test('a planned switchover is judged by its manifests', () => {
+  const { state, verdict } = judgeSwitchover(holders())
+  assert.deepEqual([verdict, state!.hasComparedStop], ['pass', true])
+  assert.equal(resultOf(judgeSwitchover(withoutProcedure), 'parts-survive').status, 'fail')
+})
+
+void test('equal manifests of a switchover do not excuse a file that the load has missed', () => {
+  const lacking = copied(uploads)
+  assert.equal(resultOf(judgeSwitchover(holders(), [database, lacking]), 'parts-survive').status, 'fail')
+})

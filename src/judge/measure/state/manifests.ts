@@ -1,4 +1,4 @@
-// Decides from the manifests of a case at rest whether each store, table and folder has arrived unchanged.
+// Decides from the manifests of a move or a restore whether each store, table and folder has arrived unchanged.
 import { isCopied, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import type {
   ChangedDefinition,
@@ -216,9 +216,18 @@ function assessParts(item: StateItem, evidence: RestEvidence, history: History):
   return item.transfer?.method === 'none' && !isEqual ? only(found) : parts
 }
 
-/** Assesses a displaced part in a case at rest. A store is followed by each of its tables that differs. */
+/** In a planned switchover, the load is evidence too. Equal manifests do not excuse what it has found. */
+function withFindingOfLoad(item: StateItem, parts: readonly AssessedItem[], history: History): readonly AssessedItem[] {
+  if (history.record.runbook.case?.isAtRest) return parts
+  const found = assessItem(item, history)
+  const { assessment } = parts[0]!
+  const isWorse = assessment.state === 'verified' && (found.state === 'lost' || found.state === 'unverified')
+  return assessment === unjudged || isWorse ? parts.with(0, { ...item, assessment: found }) : parts
+}
+
+/** Assesses a displaced part by its manifests. A store is followed by each of its tables that differs. */
 export function assessAtRest(item: StateItem, evidence: RestEvidence, history: History): readonly AssessedItem[] {
-  return assessParts(item, evidence, history).map((part) => {
+  return withFindingOfLoad(item, assessParts(item, evidence, history), history).map((part) => {
     const { state, isExact } = part.assessment
     const isOpen = isExact && (state === 'lost' || state === 'unverified') && !part.isDatabase
     const isExcused = part.isOptionalCache || isAccepted(part, history.record.runbook.topology)

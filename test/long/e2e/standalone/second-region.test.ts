@@ -20,6 +20,7 @@ void test('with one writer, a planned switchover and its failback lose nothing',
   app.set('workload', { write: { put: 'http://app:8080/notes/{key}' } })
   const journal = await app.drill(0, 'planned-switchover', 'pattern=one-writer')
   assert.equal(journal.rpo['database']!.lostCount, 0)
+  assert.match(journal.state!.rows.find(({ location }) => location === 'db')!.evidence, /rows in 1 table, .* are equal/)
   await app.assertFailedBack(journal)
 })
 
