@@ -190,7 +190,8 @@ export class LiveJudge {
 
   /** Undefined in a game day, or if no observer reads during a planned stop. */
   get readDuringStop(): ((moment: StopMoment) => Promise<void>) | undefined {
-    if (this.#source.runbook.traits?.hasUnplannedSteps) return undefined
+    const [{ runbook }] = this.#source.collector.loads
+    if (runbook.traits?.hasUnplannedSteps) return undefined
     if (this.#observations.every((observation) => observation.readDuringStop === undefined)) return undefined
     return (moment) =>
       this.#readOnce('readDuringStop', (observation, record) => observation.readDuringStop!(record, moment))
