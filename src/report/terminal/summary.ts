@@ -260,7 +260,9 @@ function resultRows(journal: Journal): readonly Row[] {
     if (isRecoveryObjective({ id })) return status !== 'not-applicable'
     return journal.verdict === 'pass' && presentationOf({ id }).isHeadline && text !== noWriteLost
   })
-  return [...problems, ...others.map(rowOf).map(inline)]
+  const isAboutData = ({ id }: Statement): number => Number(journal.isAtRest === true && id === 'parts-survive')
+  const dataFirst = others.toSorted((left, right) => isAboutData(right) - isAboutData(left))
+  return [...problems, ...dataFirst.map(rowOf).map(inline)]
 }
 
 /**

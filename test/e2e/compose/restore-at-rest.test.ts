@@ -31,7 +31,10 @@ test('an incomplete dump fails at rest and stops the drill, and a complete one p
   app.write('compose.yaml', String(compose))
   app.write('firedrill.yaml', app.read('topology.yaml'))
   app.set('outside', ['backups'])
-  app.set('setup', [...app.example.setup, { in: 'db', command: ['psql', '-U', 'notes', '-c', data] }])
+  const [createTable, ...inApp] = app.example.setup
+  // The request is the first step that needs the app, which waits for the health of the database.
+  const request = { put: 'http://app:8080/notes/first-note' }
+  app.set('setup', [createTable, { in: 'db', command: ['psql', '-U', 'notes', '-c', data] }, request, ...inApp])
 
   app.write(
     'restore.yaml',

@@ -157,7 +157,13 @@ class Setup {
     // The load client may still be starting.
     const { origin } = new URL(splitUrl(url)[0])
     await retryUntilSuccess(() => visitHomePage(world, origin), remainingMs(definition, this.#options), this.#options)
-    const isServing = async () => (await findUnservingApps(world, definition)).length === 0
+    const { instances, apps = [] } = world.topology
+    const awaited = instances.filter(({ service, isDormant }) => !isDormant && apps.includes(service))
+    async function isServing(containers: readonly ContainerFacts[]): Promise<boolean> {
+      // An app that waits for the health of its database has not been started yet.
+      if (awaited.some((app) => findContainer(containers, app)?.state === 'created')) return false
+      return (await findUnservingApps(world, definition)).length === 0
+    }
     await this.#waitAWhile('setup waits until the app serves requests', isServing)
   }
 
