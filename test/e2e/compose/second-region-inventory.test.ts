@@ -27,7 +27,7 @@ void test('volumes that stay behind fail the drill, and the printed block settle
   app.set('setup', [...app.example.setup, ...furtherSetup])
   const topology = app.read('firedrill.yaml')
   const statesOf = () => Object.fromEntries(app.latestJournal().state!.rows.map((row) => [row.location, row.state]))
-  const others = { db: 'verified', app: 'verified', 'app:/srv/app.cjs': 'verified' }
+  const others = { db: 'verified', 'app:/srv/app.cjs': 'verified' }
 
   app.write('firedrill.yaml', `${topology}accept: { parts: [app:/data/indx] }`)
   assert.match(await app.firedrill(3, 'run', 'region-loss', '--rate', '10'), /app has no \/data\/indx/)
@@ -46,10 +46,13 @@ void test('volumes that stay behind fail the drill, and the printed block settle
     'db:other.sessions': 'lost',
   })
 
+  assert.match(output, /make it a logged table/)
+
   app.paste(output)
   assert.match(await app.firedrill(0, 'run', 'region-loss', '--rate', '10'), /largest\s+store\s+had\s+[\d.]+\s+MB/)
   assert.deepEqual(statesOf(), {
     ...others,
+    app: 'verified',
     'app:/data': 'verified',
     'app:/keys': 'verified',
     'db:/var/tmp': 'verified',

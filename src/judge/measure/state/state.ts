@@ -29,9 +29,12 @@ function measureMove(comparison: StateComparison, next: StateComparison | undefi
   const { broken, unanswered, loggedOut } = judgePages(comparison.pages, next?.pages)
 
   const { atRest } = comparison
-  const items = comparison.items.flatMap((item): readonly AssessedItem[] =>
-    atRest ? assessAtRest(item, atRest, history) : [{ ...item, assessment: assessItem(item, history) }],
-  )
+  // The inventory knows why a table differs that no replica can have.
+  const unlogged = new Set(comparison.items.filter(({ kind }) => kind === 'table').map(locationOf))
+  const items = comparison.items.flatMap((item): readonly AssessedItem[] => {
+    if (atRest === undefined) return [{ ...item, assessment: assessItem(item, history) }]
+    return assessAtRest(item, atRest, history).filter((part, index) => index === 0 || !unlogged.has(locationOf(part)))
+  })
   const needed = items.filter((item) => broken.some(({ namedFolders }) => namedFolders?.includes(locationOf(item))))
   const isConclusive = comparison.isServing || needed.length > 0
   const leftBehind = items.filter(
