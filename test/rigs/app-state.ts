@@ -23,7 +23,7 @@ export async function assertNoAlarm(
   harmless: string | readonly string[],
 ): Promise<void> {
   await context.test('the pattern backup passes', async () => {
-    await app.firedrill(0, 'run', 'region-loss', '--rate', '10', '--set', 'topology.second-region.pattern=backup')
+    await app.firedrill(0, 'run', 'region-loss', '--case', 'at-rest', '--set', 'topology.second-region.pattern=backup')
   })
   await context.test('a plan that ends in a harmless script passes', async () => {
     await app.firedrill(0, 'plan')

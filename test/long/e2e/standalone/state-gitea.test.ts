@@ -14,7 +14,7 @@ void test('Gitea loses its repositories and its stores, and passes with the prin
   assert.doesNotMatch(app.read('drills/latest/cases/at-rest/record.json'), /PRIVATE KEY/)
 
   app.paste(output)
-  await app.firedrill(0, 'run', 'region-loss')
+  await app.firedrill(0, 'run', 'region-loss', '--rate', '5')
   assert.doesNotMatch(app.read('drills/latest/record.json'), /PRIVATE KEY/)
   for (const location of ['db', 'gitea:/home/git/data'])
     assert.ok(locationsOf(app, 'verified').includes(location), location)

@@ -8,7 +8,7 @@ void test("a plan's script that changes a row of MariaDB is named, and a harmles
   const app = new RealApp(context, 'wordpress')
   app.write('firedrill.yaml', app.read('topology.yaml'))
   const commandOf = (statement: string): string => `mariadb -ublog -p"$MYSQL_PASSWORD" blog -e "${statement}"`
-  await app.firedrill(0, 'run', 'region-loss', '--rate', '10')
+  await app.firedrill(0, 'run', 'region-loss', '--rate', '5')
   await assertNoAlarm(context, app, commandOf('ANALYZE TABLE wp_comments'))
 
   await app.firedrill(0, 'plan', '--yes')
