@@ -133,3 +133,14 @@ export async function calibrate(options: DrillOptions): Promise<LoadedRunbook> {
   if (lowered !== null) progress.announce?.(`the load is ${lowered}`)
   return { ...loaded, runbook }
 }
+
+/** An app that has just been restarted is slow at first, and could fall behind a load that it otherwise carries. */
+export async function warmUpAgain(options: DrillOptions): Promise<void> {
+  const { world, loaded, progress } = options
+  const { runbook } = loaded
+  if (!runbook.topology.requests?.length) return
+  await progress.step('Warm the app up', () =>
+    measureSpeed((clients) => runRound(options, clients), sufficientCapacity(runbook)),
+  )
+  if (needsIdleTraffic(runbook)) await world.sleep(quietMs)
+}

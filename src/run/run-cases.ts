@@ -18,7 +18,7 @@ import { messageOf } from '#util/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
 import { monitorExits } from '#observe/services/exit-monitor.ts'
-import { calibrate } from './calibrate.ts'
+import { calibrate, warmUpAgain } from './calibrate.ts'
 import { FreshWorld, type WithFreshWorld } from './fresh-world.ts'
 import { withoutIdleWorkers } from './idle-workers.ts'
 import { findKernelObstacles } from './kernel-obstacles.ts'
@@ -166,6 +166,7 @@ class CaseRunner {
     progress.caseBegan?.(name, position, count)
     try {
       const restarts = await this.#restoreWorld()
+      if (this.#previous?.isAtRest) await warmUpAgain({ ...this.#options, world: this.#world })
       const { journal, survivors, needsRestart, wasOverloaded, evidence } = await runDrill({
         ...this.#options,
         world: this.#world,
