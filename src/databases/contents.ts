@@ -54,8 +54,8 @@ export interface Contents {
   addKey(text: string, expiresMs: number): void
   /** @param text null if the definition is particular to this server, so that it is equal to any other or to none */
   define(definition: Definition, text: string | null): void
-  /** Reports whether the next value of a sequence is above those in the column that it fills. */
-  addSequence(sequence: Definition, state: 'ahead' | 'behind'): void
+  /** A sequence has fallen behind if a later manifest has a lower `position`. */
+  addSequence(sequence: Definition, position: bigint): void
   /** Reports the server's wall clock, at least before and after the listing. */
   addTime(nowMs: number): void
   /** Reports when the server last ran a scheduled job of its own. */

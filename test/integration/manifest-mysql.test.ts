@@ -103,7 +103,7 @@ test(`manifests of ${image}`, async (context) => {
       'later: event later missing',
       'ledger: trigger rounded on ledger missing',
       'nightly: event nightly missing',
-      'reports: grants to the account reports@% changed',
+      'reports: set of grants to the account reports@% changed',
       'revenue: view revenue missing',
     ])
   })

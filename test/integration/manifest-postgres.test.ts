@@ -35,6 +35,8 @@ const schema = String.raw`
   INSERT INTO child VALUES (1, 2, 3);
   CREATE UNLOGGED TABLE cache (id int GENERATED ALWAYS AS IDENTITY); INSERT INTO cache DEFAULT VALUES;
   CREATE MATERIALIZED VIEW snapshot AS SELECT clock_timestamp();
+  CREATE SEQUENCE invoice_no; CREATE SEQUENCE countdown INCREMENT -2; SELECT nextval('invoice_no'), nextval('countdown');
+  CREATE TABLE items (order_id int CONSTRAINT ordered REFERENCES orders);
   SELECT lo_from_bytea(7000, 'a file');`
 
 const shell = ({ run }: ReplicaServer, script: string, ...argv: readonly string[]) =>
@@ -54,7 +56,7 @@ test('manifests of Postgres', async (context) => {
     const { tables } = await compareStores(original, original)
     const counts = Object.fromEntries(tables.map(({ name, before }) => [name, before]))
     const expected = { cache: 1, ledger: 100, 'Odd one.a b': 2, orders: 20_000, parent: 1, pg_largeobject: 1 }
-    assert.deepEqual(counts, { ...expected, snapshot: 1 })
+    assert.deepEqual(counts, { ...expected, items: 0, snapshot: 1 })
   })
 
   await context.test('a replica lacks only the rows of an unlogged table, also after its promotion', async () => {
@@ -86,17 +88,22 @@ test('manifests of Postgres', async (context) => {
       '/^CREATE VIEW public.revenue/,/;$/d; /^ALTER VIEW public.revenue/d',
       '/^GRANT /d',
       '/ROW LEVEL SECURITY|^CREATE POLICY/d',
-      '/setval.*orders/d',
+      '/setval.*(orders|countdown)/d',
+      '/setval.*invoice_no/s/true/false/',
+      '$aALTER TABLE public.items DISABLE TRIGGER ALL;',
     ]
     const restore = `${recreate}; pg_dump -h "$0" | sed -E "$1" | psql -qX -v ON_ERROR_STOP=1`
     await shell(b, restore, a.host, omissions.join('\n'))
     assert.deepEqual(await differencesOf(b), [
       'ledger: 100 -100 +0 = 0',
       'orders: 20000 -10000 +0 = 10000',
+      'countdown: sequence countdown behind',
+      'invoice_no: sequence invoice_no behind',
+      'items: constraint ordered on items changed',
       'ledger: policy own on ledger missing',
       'ledger: row security of ledger missing',
-      'orders: grants on orders missing',
       'orders: sequence orders_id_seq behind',
+      'orders: set of grants on orders missing',
       'revenue: view revenue missing',
     ])
   })
@@ -117,7 +124,7 @@ test('manifests of Postgres', async (context) => {
       'orders: 20000 -1 +1 = 20000',
       'other.notes: null -0 +1 = 1',
       'pg_largeobject: 1 -1 +1 = 1',
-      'Web user: grants to the role Web user missing',
+      'Web user: set of grants to the role Web user missing',
       'delete_note: procedure delete_note missing',
       'orders: definition of orders changed',
       'orders: index unpaid missing',

@@ -156,7 +156,7 @@ class Catalog {
       const quoted = isRole === 'Y' ? quoteName(user) : `${quoteName(user)}@${quoteName(host)}`
       const subject = isRole === 'Y' ? `role ${user}` : `account ${user}@${host}`
       const own = { id: subject, label: subject, name: user }
-      const grants = { id: `grants ${subject}`, label: `grants to the ${subject}`, name: user, parentId: own.id }
+      const grants = { id: `grants ${subject}`, label: `set of grants to the ${subject}`, name: user, parentId: own.id }
       const show = (statement: string, definition: Definition): void =>
         this.#addDetail(statement, ([line = '']) => this.#contents.define(definition, normalizeAccount(line)))
       const isLocal = host === hostname.toLowerCase() || containerName.test(host)

@@ -46,6 +46,8 @@ type Heading =
   | readonly [kind: 'table', id: string, name: string, origin: string | null]
   | readonly [kind: 'populated', id: string, name: string]
   | readonly [kind: 'sequence', id: string, tableId: string, table: string, column: string, isAhead: boolean]
+  | readonly [kind: 'counter', id: string, name: string, position: string]
+  | readonly [kind: 'disabled', schema: string, table: string, constraint: string, name: string]
   | readonly [kind: 'time' | 'job', seconds: number | null]
 
 /** An index belongs to its table, and so does a sequence that a column owns. */
@@ -86,25 +88,55 @@ const copyLargeObjects = String.raw`
       FROM pg_largeobject_metadata object) TO STDOUT$$
   WHERE EXISTS (SELECT FROM pg_largeobject_metadata) \gexec`
 
-/** Checks each ascending sequence that fills an integer column, as its default or its identity. */
-const checkSequences = String.raw`${withRelations}
+/** Adds `filling`, the ascending sequences that fill an integer column, as its default or its identity. */
+const withSequences = `${withRelations},
+  filling AS (
+    SELECT seqrelid, attrelid, attname
+    FROM (SELECT refobjid, adrelid, adnum FROM pg_attrdef JOIN pg_depend ON (classid, objid) = (pg_attrdef.tableoid, oid)
+        WHERE refclassid = 'pg_class'::regclass
+      UNION SELECT objid, refobjid, refobjsubid FROM pg_depend
+        WHERE classid = 'pg_class'::regclass AND refclassid = classid AND deptype = 'i') used (seqrelid, attrelid, attnum)
+      JOIN pg_sequence USING (seqrelid) JOIN pg_attribute USING (attrelid, attnum)
+    WHERE atttypid = ANY ('{int2,int4,int8}'::regtype[]) AND seqincrement > 0 AND NOT seqcycle)`
+
+/** Such a sequence only has to stay above its column, because a restore may set it to the highest ID. */
+const checkSequences = String.raw`${withSequences}
   SELECT format($$SELECT ${headingOf("'sequence'", '%L', '%L', '%L', '%L', 'last_value::numeric + is_called::int > (SELECT coalesce(max(%I), 0) FROM %s)')} FROM %s$$,
     seqrelid::regclass, app.id, app.oid::regclass, attname, attname, app.id, seqrelid::regclass)
-  FROM (SELECT refobjid, adrelid, adnum FROM pg_attrdef JOIN pg_depend ON (classid, objid) = (pg_attrdef.tableoid, oid)
-      WHERE refclassid = 'pg_class'::regclass
-    UNION SELECT objid, refobjid, refobjsubid FROM pg_depend
-      WHERE classid = 'pg_class'::regclass AND refclassid = classid AND deptype = 'i') used (seqrelid, attrelid, attnum)
-    JOIN pg_sequence USING (seqrelid) JOIN pg_attribute USING (attrelid, attnum)
-    JOIN app ON app.oid = attrelid JOIN app sequence ON sequence.oid = seqrelid
-  WHERE app.relkind IN ('r', 'p') AND app.oid = app.root AND NOT app.is_unreadable AND NOT sequence.is_unreadable
-    AND atttypid = ANY ('{int2,int4,int8}'::regtype[]) AND seqincrement > 0 AND NOT seqcycle \gexec`
+  FROM filling JOIN app ON app.oid = attrelid JOIN app sequence ON sequence.oid = seqrelid
+  WHERE app.relkind IN ('r', 'p') AND app.oid = app.root AND NOT app.is_unreadable AND NOT sequence.is_unreadable \gexec`
+
+/** Any other sequence, such as one for invoice numbers, must not go back. A promoted replica skips some values. */
+const listCounters = String.raw`${withSequences}
+  SELECT format($$SELECT ${headingOf("'counter'", '%L', '%L', '((last_value::numeric + is_called::int * %s) * %s)::text')} FROM %s$$,
+    id, oid::regclass, seqincrement, sign(seqincrement::numeric), id)
+  FROM app JOIN pg_sequence ON seqrelid = oid
+  WHERE NOT seqcycle AND NOT is_unreadable AND oid NOT IN (SELECT seqrelid FROM filling) AND NOT EXISTS (
+    SELECT FROM pg_depend WHERE (classid, objid, deptype) = ('pg_class'::regclass, app.oid, 'e')) \gexec`
+
+/** A dump does not show that `DISABLE TRIGGER ALL` has switched off a foreign key. */
+const listDisabledKeys = `
+  SELECT ${headingOf("'disabled'", 'nspname', 'relname', 'conname', 'conrelid::regclass')}
+  FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid JOIN pg_namespace ON pg_namespace.oid = relnamespace
+  WHERE contype = 'f' AND EXISTS (
+    SELECT FROM pg_trigger WHERE tgconstraint = pg_constraint.oid AND tgenabled IN ('D', 'R'));`
 
 const printTime = `SELECT ${headingOf("'time'", 'extract(epoch FROM clock_timestamp())')};`
 const printLastJob = String.raw`
   SELECT $$SELECT ${headingOf("'job'", 'extract(epoch FROM max(coalesce(end_time, start_time)))')} FROM cron.job_run_details$$
   WHERE to_regclass('cron.job_run_details') IS NOT NULL \gexec`
 
-const listRows = [printTime, listRelations, copyTables, copyLargeObjects, checkSequences, printLastJob, printTime]
+const listRows = [
+  printTime,
+  listRelations,
+  copyTables,
+  copyLargeObjects,
+  checkSequences,
+  listCounters,
+  listDisabledKeys,
+  printLastJob,
+  printTime,
+]
 
 /** Reading pg_authid fails first, and with the server's own words, for most accounts that are not superusers. */
 const listDatabases = `SELECT FROM pg_authid LIMIT 0;
@@ -154,7 +186,19 @@ async function listDatabase(server: ListedServer, database: string, qualifier: s
       case 'sequence': {
         const [, id, tableId, table, column, isAhead] = heading
         const sequence = { label: `sequence ${nameOf(id)}`, name: nameOf(table), tableId: idOf(tableId) }
-        contents.addSequence({ ...sequence, id: idOf(`${tableId} ${column}`) }, isAhead ? 'ahead' : 'behind')
+        contents.addSequence({ ...sequence, id: idOf(`${tableId} ${column}`) }, BigInt(isAhead))
+        break
+      }
+      case 'counter': {
+        const [, id, name, position] = heading
+        const sequence = { id: idOf(id), label: `sequence ${nameOf(name)}`, name: nameOf(name), ...owners.get(id) }
+        contents.addSequence(sequence, BigInt(position))
+        break
+      }
+      case 'disabled': {
+        const [, schema, table, constraint, name] = heading
+        const id = JSON.stringify([database, schema, 'FK CONSTRAINT', `${table} ${constraint}`])
+        contents.define({ id, label: `constraint ${constraint} on ${nameOf(name)}`, name: nameOf(name) }, 'disabled')
         break
       }
       case 'time':

@@ -34,14 +34,14 @@ const qualifiedName = new RegExp(String.raw`(?<= )${identifier}\.${identifier}\(
 const partsOfTable = new Set(['CHECK CONSTRAINT', 'CONSTRAINT', 'FK CONSTRAINT', 'POLICY', 'RULE', 'TRIGGER'])
 /** The tags of these entries consist of an object's type and its name. */
 const attachments: Readonly<Record<string, string>> = {
-  ACL: 'grants on',
+  ACL: 'set of grants on',
   COMMENT: 'comment on',
   'SECURITY LABEL': 'security label on',
 }
 const phrases: Readonly<Record<string, string>> = {
   DATABASE: 'definition of the database',
-  'DATABASE PROPERTIES': 'settings of the database',
-  'DEFAULT ACL': 'default privileges on',
+  'DATABASE PROPERTIES': 'configuration of the database',
+  'DEFAULT ACL': 'set of default privileges on',
   'INDEX ATTACH': 'attachment of the index',
   'ROW SECURITY': 'row security of',
   'SEQUENCE OWNED BY': 'ownership of the sequence',
@@ -105,7 +105,7 @@ export function defineGlobals(dump: readonly string[], contents: Contents): void
     const grantee = grantStatement.exec(line)?.[1]
     let label = 'global configuration'
     if (role !== undefined) label = `role ${unquote(role)}`
-    else if (grantee !== undefined) label = `grants to the role ${unquote(grantee)}`
+    else if (grantee !== undefined) label = `set of grants to the role ${unquote(grantee)}`
     // A new server salts the same password differently.
     const text = line.replace(/ PASSWORD '[^']*'/, ' PASSWORD')
     contents.define({ id: label, label, name: unquote(role ?? grantee ?? 'global') }, text)

@@ -16,11 +16,11 @@ const comparedTable = z.object({
 export type ComparedTable = z.infer<typeof comparedTable>
 
 const changedDefinition = z.object({
-  /** Completes "the …", as in `procedure delete_note` or `grants on orders`. */
+  /** Completes "the …", as in `procedure delete_note` or `set of grants on orders`. */
   label: z.string(),
   /** The name by which `accept.tables` lists it: that of its table if it belongs to one, and otherwise its own. */
   name: z.string(),
-  /** A sequence is `behind` if it would now repeat an ID of its table. */
+  /** A sequence is `behind` if it would now repeat a value. */
   change: z.enum(['missing', 'changed', 'added', 'behind']),
 })
 export type ChangedDefinition = z.infer<typeof changedDefinition>

@@ -22,7 +22,7 @@ const digestRange = 2 ** 53
 export class StoreManifest implements Contents {
   readonly tables = new Map<string, TableDigest>()
   readonly definitions = new Map<string, DefinitionDigest>()
-  readonly sequences = new Map<string, Definition & { readonly state: 'ahead' | 'behind' }>()
+  readonly sequences = new Map<string, Definition & { readonly position: bigint }>()
   readonly file: NumberFile
   /** These times are on the server's wall clock. */
   startMs = Infinity
@@ -65,8 +65,8 @@ export class StoreManifest implements Contents {
     this.definitions.set(definition.id, known)
   }
 
-  addSequence(sequence: Definition, state: 'ahead' | 'behind'): void {
-    this.sequences.set(sequence.id, { ...sequence, state })
+  addSequence(sequence: Definition, position: bigint): void {
+    this.sequences.set(sequence.id, { ...sequence, position })
   }
 
   addTime(nowMs: number): void {

@@ -78,7 +78,7 @@ function compareDefinitions(before: StoreManifest, after: StoreManifest): readon
     if (change !== undefined) report(definition, change)
   }
   for (const [id, sequence] of before.sequences)
-    if (sequence.state === 'ahead' && after.sequences.get(id)?.state === 'behind') report(sequence, 'behind')
+    if ((after.sequences.get(id) ?? sequence).position < sequence.position) report(sequence, 'behind')
   return changed
 }
 

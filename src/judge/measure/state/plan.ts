@@ -46,8 +46,9 @@ function suggest(part: Part, topology: Topology, transfers: TransferSettings): r
   if (item.kind === 'table') {
     const ofSteps = item.successor === item.holder ? 'add it to the backup' : "correct the recovery plan's scripts"
     const remedy = item.transfer?.method === 'none' ? 'make it a logged table' : ofSteps
+    const subject = item.isDefinition ? 'it' : 'its rows'
     return [
-      { list: 'tables', name: item.path!, comment: `only if its rows may change or be lost; otherwise ${remedy}` },
+      { list: 'tables', name: item.path!, comment: `only if ${subject} may change or be lost; otherwise ${remedy}` },
     ]
   }
   if (item.stoppedSuccessor !== undefined || item.isDatabase) return []
