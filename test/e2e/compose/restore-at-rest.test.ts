@@ -33,7 +33,7 @@ test('an incomplete dump fails at rest and stops the drill, and a complete one p
   app.set('outside', ['backups'])
   const [createTable, ...inApp] = app.example.setup
   // The request is the first step that needs the app, which waits for the health of the database.
-  const request = { put: 'http://app:8080/notes/first-note' }
+  const request = { put: 'http://app:8080/notes/first' }
   app.set('setup', [createTable, { in: 'db', command: ['psql', '-U', 'notes', '-c', data] }, request, ...inApp])
 
   app.write(
