@@ -2,7 +2,7 @@
 // Usage: node test/releases/freeze.ts CHECKOUT [SCENARIO...]
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { cpSync, globSync, mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, mkdirSync, realpathSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { homedir } from 'node:os'
@@ -35,14 +35,32 @@ async function firedrill(command: string, variables: NodeJS.ProcessEnv = environ
   console.log(`$ firedrill ${command}\n${stderr}${stdout}`)
 }
 
-async function inWorld(app: string, command: string): Promise<void> {
+function copyApp(app: string): void {
   cpSync(join(release, app), project, { recursive: true })
   cpSync(join(release, 'examples/apps/postgres'), join(root, 'postgres'), { recursive: true })
+}
+
+async function inWorld(app: string, command: string): Promise<void> {
+  copyApp(app)
   await firedrill(`${command} --topology topology.yaml --world frozen`)
   await firedrill('down --world frozen')
 }
 
 const notesApp = 'examples/apps/node-postgres'
+
+/** The visit is saved in the release's state folder, under a name that depends on the topology's path. */
+async function recordVisit(): Promise<void> {
+  const visits = join(release, '.firedrill/visits')
+  const startMs = Date.now()
+  const script = `await fetch(process.env.FIREDRILL_URL + '/notes/k7frozen2x9qz4ab', { method: 'PUT' })`
+  writeFileSync(join(project, 'visit.mjs'), script)
+  const record = 'record --yes --marker k7frozen2x9qz4ab --topology topology.yaml --world frozen'
+  copyApp(notesApp)
+  await firedrill(`${record} -- ${process.execPath} visit.mjs`)
+  await removeWorld()
+  const saved = globSync(join(visits, '*.ndjson')).find((file) => statSync(file).mtimeMs > startMs)
+  cpSync(saved ?? assert.fail('no visit was saved'), join(project, 'visit.ndjson'))
+}
 
 async function killWatch(): Promise<void> {
   await using pair = await startPostgresPair()
@@ -76,6 +94,7 @@ const scenarios: Readonly<Record<string, () => Promise<void>>> = {
   'app-failover-cases': () => inWorld(notesApp, 'run database-failover --case reset --case crash'),
   'experiments-baseline': () => inWorld(notesApp, 'run region-loss --runs 1'),
   'map-baseline': () => inWorld('test/fixtures/mapped-app', 'map --case app-prices-reset --save'),
+  'recorder-visit': recordVisit,
   'reference-drill': () => firedrill('run region-loss --rate 10 --world frozen --no-dashboard').then(removeWorld),
 }
 

@@ -11,9 +11,10 @@ import type { ComposeWorld } from '#compose/health.ts'
 import { describeExchange, type Exchange, isReading, type Markers, type Recording, sends } from './exchange.ts'
 import { explainMissingMarker, requireMarker } from './failures.ts'
 import { type Alias, findFrontends, type Frontend, type FrontendOptions } from './frontend.ts'
-import { readArchive, recordingOf } from './har.ts'
+import { type Archive, readArchive, recordingOf } from './har.ts'
 import { RecordingProxy } from './proxy.ts'
 import { recordWorkload } from './record-workload.ts'
+import { readVisit, saveVisit, visitFileOf } from './saved-visit.ts'
 import { type ComposeTopology, hasHttpWorkload } from '#compose/topology.ts'
 import { EnvironmentError, reasonOf } from '#util/errors.ts'
 import { displayPath } from '#util/files.ts'
@@ -23,11 +24,12 @@ import { showStep } from '#world/host/progress.ts'
 import { markChanged } from '#world/reset/data-state.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { firedrill } from '#world/host/checkout.ts'
-import { nextStepHint } from '#cli/next-step.ts'
+import { formatTopologyFlag, nextStepHint } from '#cli/next-step.ts'
 import { addTopologyFile } from '#cli/options/topology-options.ts'
 import { canPrompt, promptYesNo } from '#cli/output/prompt.ts'
 import {
   createInterruptSignal,
+  formatWorldFlag,
   hostConfig,
   integerParser,
   print,
@@ -44,6 +46,7 @@ interface RecordOptions extends RecreateOptions, FrontendOptions {
   readonly marker?: string
   readonly updateMarker?: string
   readonly har?: string
+  readonly again?: boolean
 }
 
 /**
@@ -55,7 +58,9 @@ function parseMarker(text: string): string {
   throw new EnvironmentError('a marker must be one word of at least 6 letters or digits that appears nowhere else')
 }
 
-function markersOf({ marker = newKey(), updateMarker: editMarker = newKey() }: RecordOptions): Markers {
+function markersOf(options: RecordOptions, saved: Markers | undefined): Markers {
+  const marker = options.marker ?? saved?.marker ?? newKey()
+  const editMarker = options.updateMarker ?? saved?.editMarker ?? newKey()
   const [first, second] = [marker.toLowerCase(), editMarker.toLowerCase()]
   if (!first.includes(second) && !second.includes(first)) return { marker, editMarker }
   throw new EnvironmentError('one of --marker and --update-marker contains the other; choose two unrelated words')
@@ -93,6 +98,14 @@ export function registerRecord(program: Command): void {
         'alias',
       ]),
     )
+    .addOption(
+      new Option('--again', 'derive the workload from the saved visit, without a browser').conflicts([
+        'har',
+        'port',
+        'alias',
+        'service',
+      ]),
+    )
     .option('--yes', 'replace an existing workload, and confirm --recreate or --restore, without prompting')
     .addOption(worldOption())
   addRecreateOption(addTopologyFile(command)).action(record)
@@ -103,8 +116,12 @@ async function record(command: readonly string[], options: RecordOptions): Promi
     throw new EnvironmentError(
       '--har takes no command, and needs --marker with the word that you saved during the visit',
     )
-  const markers = markersOf(options)
+  if (options.again && command.length > 0)
+    throw new EnvironmentError('--again takes no command, because it uses the saved visit; remove one of them')
   const definition = await loadRecordable(options.topology)
+  const visitFile = visitFileOf(definition.file.path)
+  const saved = options.again ? await readVisit(visitFile) : undefined
+  const markers = markersOf(options, saved)
   const archive = options.har === undefined ? undefined : await readArchive(options.har, markers)
   const visit = new Visit(command, markers, options.port ?? 0)
   const interrupted = createInterruptSignal(
@@ -127,17 +144,21 @@ async function record(command: readonly string[], options: RecordOptions): Promi
     return restored as ComposeWorld
   }
   let world = await restore()
+  let isSaved = saved !== undefined
   try {
-    const frontends = await findFrontends(world, definition, options, ready)
-    if (archive?.droppedHosts.length) printNotice(`the requests to ${archive.droppedHosts.join(', ')} are dropped`)
-    if (archive?.lacksResponse)
-      printNotice('the HAR file lacks the response to your save; if it had the ID of the item, record without --har')
-    const recording = await (archive
-      ? recordingOf(archive, options.service === undefined ? frontends : [frontends[0]])
-      : visit.record(world, frontends, manager.signal))
+    let recording: Recording
+    if (saved === undefined) {
+      const frontends = await findFrontends(world, definition, options, ready)
+      recording = await (archive
+        ? importArchive(archive, options.service === undefined ? frontends : [frontends[0]])
+        : visit.record(world, frontends, manager.signal))
+      isSaved = await keepVisit(visitFile, recording)
+    } else recording = { ...saved, ...markers }
+    manager.signal.throwIfAborted()
+    visit.requireComplete()
     requireMarker(recording)
     // Restore the world before the replay, so that the workload cannot depend on data created during the visit.
-    if (archive === undefined) world = await restore()
+    if (archive === undefined && saved === undefined) world = await restore()
     const whileFrozen = <Result>(services: readonly string[], work: () => Promise<Result>) =>
       freeze(world, services, work)
     print(
@@ -148,12 +169,44 @@ async function record(command: readonly string[], options: RecordOptions): Promi
     const recorded = await loadRecordable(options.topology)
     print(`\n${await nextStepHint(recorded.topology, options.world)}`)
   } catch (error) {
+    if (isSaved) suggestAgain(manager.signal.aborted ? undefined : error, options)
     // A signal to the process group also ends the programs that the replay runs, whose errors are only a consequence.
     throwIfInterrupted(manager.signal)
     throw error
   } finally {
     printNotice(stillRunningHint(options.world))
   }
+}
+
+function importArchive(archive: Archive, frontends: readonly Frontend[]): Promise<Recording> {
+  if (archive.droppedHosts.length > 0) printNotice(`the requests to ${archive.droppedHosts.join(', ')} are dropped`)
+  if (archive.lacksResponse)
+    printNotice('the HAR file lacks the response to your save; if it had the ID of the item, record without --har')
+  return recordingOf(archive, frontends)
+}
+
+/** Returns whether the visit was saved. An empty one does not replace an earlier visit. */
+async function keepVisit(file: string, recording: Recording): Promise<boolean> {
+  if (recording.exchanges.length === 0) return false
+  try {
+    await saveVisit(file, recording)
+    printNotice(`saved the visit, with its passwords, in ${displayPath(file)}, which only you can read`)
+    return true
+  } catch (error) {
+    // The visit is still in memory, and would be lost if the command stopped here.
+    printNotice(`cannot save the visit (${reasonOf(error)}), so --again cannot repeat it`)
+    return false
+  }
+}
+
+/** Names `--again` at the end of the error's message, or before an error whose message has a fixed form. */
+function suggestAgain(error: unknown, { topology, world, marker, updateMarker, again }: RecordOptions): void {
+  let flags = formatTopologyFlag(topology) + formatWorldFlag(world)
+  if (again && marker !== undefined) flags += ` --marker ${marker}`
+  if (again && updateMarker !== undefined) flags += ` --update-marker ${updateMarker}`
+  const hint = `The visit is saved. To derive the workload from it without a browser, run ${firedrill} record --again${flags}`
+  if (error instanceof EnvironmentError) error.message += `\n${hint}`
+  else printNotice(hint)
 }
 
 /** @throws EnvironmentError, RunbookInvalid */
@@ -214,6 +267,7 @@ class Visit {
   readonly #port: number
   /** Set while a person is visiting. */
   #end: (() => void) | undefined
+  #exceededLimit: string | undefined
 
   constructor(command: readonly string[], markers: Markers, port: number) {
     this.#command = command
@@ -227,6 +281,14 @@ class Visit {
     this.#end = undefined
     end?.()
     return end !== undefined
+  }
+
+  /** @throws EnvironmentError if the proxy has refused a part of the visit */
+  requireComplete(): void {
+    if (this.#exceededLimit !== undefined)
+      throw new EnvironmentError(
+        `the visit exceeded the limit of ${this.#exceededLimit}, and its later requests were refused. Record a shorter visit, unless the earlier ones suffice.`,
+      )
   }
 
   async record({ gateway }: ComposeWorld, frontends: readonly Frontend[], signal: AbortSignal): Promise<Recording> {
@@ -248,7 +310,7 @@ class Visit {
       warn: printNotice,
     })
     await (this.#command.length > 0 ? this.#runCommand(proxy.url, signal) : this.#awaitPerson(proxy, signal))
-    signal.throwIfAborted()
+    this.#exceededLimit = proxy.exceededLimit
     return proxy.recording
   }
 

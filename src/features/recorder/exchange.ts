@@ -1,4 +1,4 @@
-// A recorded request with its response. It has passwords, cookies and tokens, and so is never saved or printed.
+// A recorded request with its response. It has passwords, cookies and tokens, and so is never printed.
 import { isUtf8 } from 'node:buffer'
 import { unescape } from 'node:querystring'
 import { redirectTargetOf } from '#drivers/http/messages.ts'

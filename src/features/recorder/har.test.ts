@@ -94,3 +94,12 @@ test('another file is refused without quoting it', async (context) => {
   for (const text of ['password=hunter2', '{"log":{"entries":[{"request":"hunter2"}]}}', '{"log":{"entries":[]}}'])
     await assert.rejects(read(context, text), /^(?!.*hunter2).*(is not a HAR file|has no requests)/)
 })
+
+test('a visit of 2,000 requests is read, and one above the limit is refused', async (context) => {
+  const readNotes = (length: number) => {
+    const entries = Array.from({ length }, () => entry('POST', 'https://shop.example/notes', 'marker7', 'text/plain'))
+    return read(context, JSON.stringify({ log: { entries } }))
+  }
+  assert.equal((await recordingOf(await readNotes(2000), [frontend])).exchanges.length, 2000)
+  await assert.rejects(readNotes(5001), /5,001 requests to shop.example, but a visit may have at most 5,000 requests/)
+})

@@ -2,6 +2,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import type { IncomingHttpHeaders } from 'node:http'
 import { z } from 'zod'
+import { formatCount } from '#schema/values.ts'
 import { EnvironmentError, firstIssue, reasonOf } from '#util/errors.ts'
 import { parseJson } from '#util/parse-json.ts'
 import {
@@ -17,6 +18,7 @@ import {
 } from './exchange.ts'
 import { requireMarker } from './failures.ts'
 import { type Frontend, replaceOrigins } from './frontend.ts'
+import { maxRecordedRequests } from './proxy.ts'
 
 const headers = z.array(z.object({ name: z.string(), value: z.string() }))
 const parameter = z.object({
@@ -143,6 +145,11 @@ export async function readArchive(file: string, markers: Markers): Promise<Archi
   const { kept = [], dropped = [] } = Object.groupBy(entries, (harEntry) =>
     urlOf(harEntry).host === origin.host ? 'kept' : 'dropped',
   )
+  const count = kept.filter(isExchange).length
+  if (count > maxRecordedRequests)
+    throw new EnvironmentError(
+      `${file} has ${formatCount(count, 'request')} to ${origin.host}, but a visit may have at most ${formatCount(maxRecordedRequests, 'request')}; record a shorter visit`,
+    )
   requireMarker(await toRecording(kept, markers, (harEntry) => exchangeOf(harEntry, origin.origin)))
   const droppedHosts = [...new Set(dropped.map((harEntry) => urlOf(harEntry).host))]
   const lacksResponse = saves.some(

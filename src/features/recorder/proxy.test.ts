@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type IncomingMessage, request, type RequestOptions } from 'node:http'
 import { test } from 'node:test'
-import { type AppRequest, createBrowser, marker, startApp } from '#test/fixtures/recorder-apps.ts'
+import { type App, type AppRequest, createBrowser, marker, startApp } from '#test/fixtures/recorder-apps.ts'
 import { explainMissingMarker } from './failures.ts'
 
 async function statusOf(url: string, options: RequestOptions): Promise<number | undefined> {
@@ -75,4 +75,21 @@ test('a recording without the marker says what to do', async (context) => {
   )
   await browser('/rpc', { method: 'POST', body: Buffer.from(`\xff${marker}`, 'latin1') })
   assert.match(explainMissingMarker(proxy.recording)!, /POST \/rpc has the marker only in binary data/)
+})
+
+test('a request beyond the limit reaches neither the app nor the recording', async (context) => {
+  const routes: string[] = []
+  const app: App = () => (sent) => {
+    routes.push(sent.route)
+    return [200, '', { 'content-type': sent.route.endsWith('.css') ? 'text/css' : 'text/html' }]
+  }
+  const { proxy, warnings } = await startApp(context, app, [], { maxRequests: 2 })
+  const browser = createBrowser(proxy.url)
+  for (const path of ['/a', '/style.css', '/b']) await browser(path)
+  assert.equal(proxy.exceededLimit, undefined)
+  assert.equal((await browser('/c', { method: 'POST' })).status, 503)
+  assert.deepEqual(routes, ['GET /a', 'GET /style.css', 'GET /b'])
+  assert.equal(proxy.recording.exchanges.length, 2)
+  assert.equal(proxy.exceededLimit, '2 requests')
+  assert.match(warnings.join(), /limit of 2 requests/)
 })

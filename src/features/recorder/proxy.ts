@@ -15,6 +15,7 @@ import { pipeline } from 'node:stream/promises'
 import { connect as connectTls } from 'node:tls'
 import { z } from 'zod'
 import type { Gateway } from '#world/gateway.ts'
+import { formatCount } from '#schema/values.ts'
 import { EnvironmentError, messageOf, reasonOf } from '#util/errors.ts'
 import { mapStrings } from '#util/json-strings.ts'
 import { loopback } from '#compose/search/links.ts'
@@ -48,6 +49,8 @@ export interface ProxyOptions {
   readonly onExchange: (exchange: Exchange) => void
   /** Receives each warning once. */
   readonly warn: (message: string) => void
+  /** Default: `maxRecordedRequests` */
+  readonly maxRequests?: number
 }
 
 /** Without these headers, every response is complete and uncompressed. */
@@ -58,8 +61,9 @@ const droppedResponseHeader =
   /^(connection|keep-alive|transfer-encoding|strict-transport-security|content-security-policy.*|report-to|reporting-endpoints)$/
 /** The values of `Sec-Fetch-Dest` for the files that may come from any host. */
 const assetDestinations = new Set(['script', 'style', 'image', 'font', 'audio', 'video'])
-/** The limit on a recording's size. A test suite may send far more than a person. */
-const maxRecordedBytes = 512 * 2 ** 20
+/** The limits on a recording's size (docs/explanation/limits.md). A test suite may send far more than a person. */
+export const maxRecordedRequests = 5000
+const maxRecordedMiB = 512
 
 const violationReport = z.object({ 'csp-report': z.object({ 'blocked-uri': z.string() }) })
 const passwordEdit = z.object({ input: z.string(), number: z.int(), value: z.string() })
@@ -93,7 +97,9 @@ export class RecordingProxy implements AsyncDisposable {
   readonly #warnings = new Set<string>()
   /** The latest edit of each password input. */
   readonly #passwords = new Map<string, z.infer<typeof passwordEdit>>()
+  #recordedRequests = 0
   #recordedBytes = 0
+  #exceededLimit: string | undefined
   #hasWebSocket = false
 
   private constructor(options: ProxyOptions) {
@@ -121,6 +127,11 @@ export class RecordingProxy implements AsyncDisposable {
       typedPasswords: [...this.#passwords.values()].map(({ value }) => value),
       hasWebSocket: this.#hasWebSocket,
     }
+  }
+
+  /** The limit at which a request was refused, such as `5,000 requests`. Undefined if none was. */
+  get exceededLimit(): string | undefined {
+    return this.#exceededLimit
   }
 
   get #origins(): readonly string[] {
@@ -209,6 +220,13 @@ export class RecordingProxy implements AsyncDisposable {
   }
 
   async #forward(frontend: Frontend, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    // A request that is not recorded must not reach the app, or the recording would lack a change of its data.
+    this.#exceededLimit ??= this.#findReachedLimit()
+    if (this.#exceededLimit !== undefined) {
+      const message = `The recording has reached its limit of ${this.#exceededLimit}, so further requests are refused.`
+      this.#warn(message)
+      return void response.writeHead(503, { 'content-type': 'text/plain' }).end(`${message}\n`)
+    }
     const place = this.#exchanges.push(null) - 1
     const publish = (text: string): string => replaceOrigins(text, this.#toPublic)
     const body = mapBytes(await buffer(request), publish)
@@ -231,7 +249,9 @@ export class RecordingProxy implements AsyncDisposable {
     const localHeaders = this.#localizeHeaders(answer.headers)
     if (!assetDestinations.has(destination)) this.#confineRedirects(localHeaders)
     const keep = async (length: number, text: string): Promise<void> => {
-      if (!isWorthKeeping(sent.method, type, length) || !this.#hasRoomFor(body.length + text.length)) return
+      if (!isWorthKeeping(sent.method, type, length)) return
+      this.#recordedRequests += 1
+      this.#recordedBytes += body.length + text.length
       const received = { url: frontend.origin + sent.path, status, headers: answer.headers, body: text }
       const fields = await parseFields(body, headers['content-type'])
       this.#exchanges[place] = { ...sent, origin: frontend.origin, body, fields, response: received }
@@ -255,11 +275,10 @@ export class RecordingProxy implements AsyncDisposable {
     response.end(localized)
   }
 
-  #hasRoomFor(bytes: number): boolean {
-    this.#recordedBytes += bytes
-    if (this.#recordedBytes <= maxRecordedBytes) return true
-    this.#warn('The recording is full, so further requests are only forwarded.')
-    return false
+  #findReachedLimit(): string | undefined {
+    const { maxRequests = maxRecordedRequests } = this.#options
+    if (this.#recordedRequests >= maxRequests) return formatCount(maxRequests, 'request')
+    return this.#recordedBytes >= maxRecordedMiB * 2 ** 20 ? `${maxRecordedMiB} MiB` : undefined
   }
 
   /**

@@ -8,7 +8,15 @@ import { recordPlan } from './record-3-plan.ts'
 import { recordState } from './record-3-state.ts'
 import { journalTopology, recordTopology } from './topology-traits.ts'
 
-export type Format = 'journal' | 'record' | 'manifest' | 'experiment' | 'saved-map' | 'command-fault' | 'run-entry'
+export type Format =
+  | 'journal'
+  | 'record'
+  | 'manifest'
+  | 'experiment'
+  | 'saved-map'
+  | 'command-fault'
+  | 'run-entry'
+  | 'visit'
 
 export const migrations: Readonly<Record<Format, readonly Migration[]>> = {
   journal: [journalAdvice, journalState, journalTopology, journalRemovedKeys],
@@ -18,6 +26,7 @@ export const migrations: Readonly<Record<Format, readonly Migration[]>> = {
   'saved-map': [],
   'command-fault': [],
   'run-entry': [],
+  visit: [],
 }
 
 /** The version of a file that states none. */

@@ -75,9 +75,10 @@ void test('WordPress reserves an ID for each post, and accepts an upload', async
 
 void test("a script's order gives the Celery example its effect, which a killed worker then loses", async (context) => {
   const app = await setUp(context, 'celery')
-  const script = `await fetch(process.env.FIREDRILL_URL + '/orders/' + process.env.FIREDRILL_MARKER, { method: 'PUT' })`
+  const script = `await fetch(process.env.FIREDRILL_URL + '/orders/k7ownword2x9qz4a', { method: 'PUT' })`
+  assert.match(await app.firedrill(3, 'record', '--', process.execPath, '-e', script), /no write.*record --again/s)
   assert.match(
-    await app.firedrill(0, 'record', '--', process.execPath, '-e', script),
+    await app.firedrill(0, 'record', '--again', '--marker', 'k7ownword2x9qz4a'),
     /query: SELECT key FROM receipts/,
   )
   assert.match(await app.firedrill(1, 'run', '--case', 'worker-crash'), /task_acks_late/)
