@@ -12,6 +12,7 @@ import type { Connector, DatabaseConnection, DatabaseDriver, DatabaseOptions, Di
 import type { ConfiguredDriver } from '#drivers/driver.ts'
 import type { Connect, RunSettings } from '#drivers/guarded/connection.ts'
 import type { ListContents } from './contents.ts'
+import type { SpreadCounters } from './counters.ts'
 import type { Replication } from './replication.ts'
 
 /** The export `database` of a folder's database.ts. Every command loads it, so it imports client code only on demand. */
@@ -54,6 +55,8 @@ export interface Database {
   loadDriver(): Promise<UrlDriver>
   /** Enables the comparison of a server's data before and after a move or a restore. */
   loadContents?(): Promise<ListContents>
+  /** Lets a recording tell the IDs of different tables apart. */
+  loadCounters?(): Promise<SpreadCounters>
   /** Enables the fault `database-failover`. */
   readonly failover?: EmulatedFailover
   /** Enables a replica in a generated second region. */

@@ -33,7 +33,7 @@ export function servicesOf(topology: Topology): readonly Service[] {
 /** @param deployed the topology in normal operation, if `topology` has only the stores that survived a drill */
 export function stackFactsOf(topology: Topology, deployed = topology): StackFacts {
   const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly } = describeStack(topology)
-  const { writeHosts, effect, unbuiltImages } = topology
+  const { writeHosts, effect, unbuiltImages, setupGaps } = topology
   const services = servicesOf(topology)
   const notCovered = describeNotCovered(topology, services)
   const capacity = capacityBySite(deployed, servicesOf(deployed))
@@ -43,6 +43,7 @@ export function stackFactsOf(topology: Topology, deployed = topology): StackFact
   if (monitoredServicesOf(topology).length > 0) facts.hasMonitoredServices = true
   if (effect !== undefined) facts.effect = effect
   if (unbuiltImages !== undefined) facts.unbuiltImages = unbuiltImages
+  if (setupGaps !== undefined) facts.setupGaps = setupGaps
   if (isAvailabilityOnly) facts.isAvailabilityOnly = true
   if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
   return capacity === undefined ? facts : { ...facts, capacity }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compareStores } from '#compose/state/manifest/stores.ts'
+import { spreadCounters } from '#databases/mysql/counters.ts'
 import type { ReplicaServer } from '#databases/replication.ts'
 import { listDifferences, openManifests } from '../rigs/manifests.ts'
 import { buildMariadbImage } from '../rigs/mysql-server.ts'
@@ -131,6 +132,14 @@ test(`manifests of ${image}`, async (context) => {
     )
     await eventually('the event', () => sql(a, 'SELECT id FROM notes LIMIT 1').then(Boolean))
     assert.equal((await compareStores(original, await manifests.ofStore(a.host, url))).hasRunOwnJobs, true)
+  })
+
+  await context.test('two equal counters differ once they are spread', async () => {
+    await sql(a, 'CREATE TABLE issues (id int AUTO_INCREMENT KEY); CREATE TABLE `my files` (id serial)')
+    await spreadCounters(a)
+    await sql(a, 'INSERT INTO issues VALUES (); INSERT INTO `my files` VALUES ()')
+    const distance = 'SELECT ABS(issues.id - CAST(files.id AS SIGNED)) FROM issues, `my files` files'
+    assert.ok(Number(/\d+$/.exec((await sql(a, distance)).trim())?.[0]) >= 1000)
   })
 
   await context.test('an account that cannot see everything is an error', async () => {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compareStores } from '#compose/state/manifest/stores.ts'
+import { spreadCounters } from '#databases/postgres/counters.ts'
 import type { ReplicaServer } from '#databases/replication.ts'
 import { listDifferences, openManifests } from '../rigs/manifests.ts'
 import { docker } from '../rigs/run-program.ts'
@@ -132,6 +133,13 @@ test('manifests of Postgres', async (context) => {
       'reports: role reports changed',
       'revenue: view revenue changed',
     ])
+  })
+
+  await context.test('two equal counters differ once they are spread', async () => {
+    await sql(a, 'CREATE TABLE issues (id serial); CREATE TABLE files (id int GENERATED ALWAYS AS IDENTITY)')
+    await spreadCounters(a)
+    await sql(a, 'INSERT INTO issues DEFAULT VALUES; INSERT INTO files DEFAULT VALUES')
+    assert.ok(Number(await shell(a, 'psql -qAtXc "SELECT abs(issues.id - files.id) FROM issues, files"')) >= 1000)
   })
 
   await context.test('an ordinary account and a stopped server are errors', async () => {

@@ -47,6 +47,7 @@ import type { ComposeTopology, Instance } from '../topology.ts'
 import { ProjectVariables } from './variables.ts'
 import { resolveWorkload } from './workload.ts'
 import { adminPasswordVariable, deriveAdminPassword, setAdminPassword } from './administrator.ts'
+import { type IncludedSetup, includeSetup } from './included-setup.ts'
 import { findApps } from './apps.ts'
 import { resolveProviders } from './providers.ts'
 
@@ -54,6 +55,8 @@ import { resolveProviders } from './providers.ts'
 export interface Definition {
   readonly topology: ComposeTopology
   readonly file: SourceFile
+  /** The absolute paths of the files that `setup` includes. `file` has their steps. */
+  readonly includedFiles: readonly string[]
   /** The topology file's settings, with variables replaced and absolute compose paths. */
   readonly settings: TopologySettings
   readonly outline: Outline
@@ -76,16 +79,19 @@ export async function loadDefinition(
   environment: Variables = loadHostConfig().environment,
   overrides: readonly string[] = [],
 ): Promise<Definition> {
-  return definitionOf(await readSourceFile(displayPath(resolve(path)), overrides), environment)
+  return definitionOf(await includeSetup(await readSourceFile(displayPath(resolve(path)), overrides)), environment)
 }
 
 /** The definition that the file would have with other values of some keys, and further variables. @throws RunbookInvalid */
-export function withKeys({ file }: Definition, keys: object, variables: Variables): Promise<Definition> {
+export function withKeys({ file, includedFiles }: Definition, keys: object, variables: Variables): Promise<Definition> {
   const data = { ...(file.data as object), ...keys }
-  return definitionOf({ ...file, data }, { ...loadHostConfig().environment, ...variables })
+  return definitionOf(
+    { file: { ...file, data }, paths: includedFiles, gaps: [] },
+    { ...loadHostConfig().environment, ...variables },
+  )
 }
 
-async function definitionOf(file: SourceFile, environment: Variables): Promise<Definition> {
+async function definitionOf({ file, paths, gaps }: IncludedSetup, environment: Variables): Promise<Definition> {
   refuseOpenValues(file)
   const stated = parseSettings(file, topologySchema(file.data)) as TopologySettings
   const compose = stated.compose.map((path) => resolve(dirname(file.path), path))
@@ -177,6 +183,7 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
     ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),
     ...resolveProviders(file, settings, resolved.dependencies),
     ...(unbuiltImages.length > 0 && { unbuiltImages }),
+    ...(gaps.length > 0 && { setupGaps: gaps }),
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
@@ -191,6 +198,7 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
   const definition: Definition = {
     topology,
     file,
+    includedFiles: paths,
     settings,
     outline,
     stackNames,

@@ -22,11 +22,17 @@ import { mapStrings } from '#util/json-strings.ts'
 import { type Path, reject } from './source-file.ts'
 import { readPem } from './tls-files.ts'
 
-const methods = { get: 'GET', post: 'POST', put: 'PUT', patch: 'PATCH' } as const
-const methodKeys = Object.keys(methods) as (keyof typeof methods)[]
+const methods = { get: 'GET', post: 'POST', put: 'PUT', patch: 'PATCH', delete: 'DELETE' } as const
+export const methodKeys = Object.keys(methods) as (keyof typeof methods)[]
 const urlOf = (method: string) =>
   z.string().optional().describe(`The URL of a ${method} request, such as \`http://app:8080/notes\`.`)
-const urls = { get: urlOf('GET'), post: urlOf('POST'), put: urlOf('PUT'), patch: urlOf('PATCH') }
+const urls = {
+  get: urlOf('GET'),
+  post: urlOf('POST'),
+  put: urlOf('PUT'),
+  patch: urlOf('PATCH'),
+  delete: urlOf('DELETE'),
+}
 
 export function exactlyOne(keys: readonly string[]): [(value: object) => boolean, string] {
   return [(value) => keys.filter((key) => key in value).length === 1, `expected exactly one of ${keys.join(', ')}`]
@@ -237,9 +243,9 @@ export function toTemplate(
   known: Set<string>,
 ): HttpTemplate {
   const key = methodKeys.find((method) => method in step) ?? 'get'
-  const { get, post, put, patch, ...rest } = embedFiles(file, path, step)
+  const { get, post, put, patch, delete: remove, ...rest } = embedFiles(file, path, step)
   checkSelectors(file, path, step)
-  const url = get ?? post ?? put ?? patch ?? ''
+  const url = get ?? post ?? put ?? patch ?? remove ?? ''
   const [origin] = splitUrl(url)
   if (!URL.canParse(origin)) reject(file, [...path, key], 'expected a URL such as http://app:8080/notes')
   requireHost(origin.replaceAll(/^.*[/@]|:\d*$/g, ''), [...path, key])

@@ -13,7 +13,7 @@ import { statedSteering } from '#schema/steering/settings.ts'
 import { positiveDurationText } from '#schema/values.ts'
 import { workloadNames } from '#schema/load/workload.ts'
 import { diskSettings } from '#schema/topology/disks.ts'
-import { anyHttpWorkload, captureName, exactlyOne, httpWorkloadSchema, request } from './http-workload.ts'
+import { anyHttpWorkload, captureName, exactlyOne, httpWorkloadSchema, request, methodKeys } from './http-workload.ts'
 import { featureSettings } from '#extensions/registry.ts'
 import type { FeatureSetting } from '#extensions/setting.ts'
 
@@ -112,17 +112,28 @@ export type SetupStep = SetupCommand | z.infer<typeof request>
 
 export const isCommand = (step: SetupStep): step is SetupCommand => 'command' in step
 
-const anySetup = z.array(z.union([setupCommand, request]), {
-  error: 'expected a list such as [{ in: app, command: ./migrate }]',
+export const includeStep = z.strictObject({
+  include: z.string().min(1).describe('A file beside this one, whose `setup` has further steps.'),
 })
+
+/** `includeSetup` replaces each `include` before the settings are read. */
+const anySetup = z.array(z.union([setupCommand, request, includeStep]), {
+  error: 'expected a list such as [{ in: app, command: ./migrate }]',
+}) as z.ZodType<SetupStep[]>
 
 /** The schema for the forms of these steps. A union would report errors for the wrong form. */
 function setupSchema(stated: unknown): z.ZodType<SetupStep[]> {
-  const isRequest = (step: unknown): boolean => ['get', 'post', 'put', 'patch'].some((method) => method in Object(step))
+  const isRequest = (step: unknown): boolean => methodKeys.some((method) => method in Object(step))
   const [first, ...others] = Array.isArray(stated)
     ? stated.map((step) => (isRequest(step) ? request : setupCommand))
     : []
   return first === undefined ? anySetup : z.tuple([first, ...others])
+}
+
+/** @param stated the contents of a file that `setup` includes */
+export function includedSchema(stated: unknown) {
+  const { setup } = Object(stated) as Readonly<Record<string, unknown>>
+  return z.strictObject({ gaps: z.array(lineOfText).optional(), setup: setupSchema(setup) })
 }
 
 function withForms<Workload extends z.ZodType>(workload: Workload, setup: z.ZodType<SetupStep[]>) {

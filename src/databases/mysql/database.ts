@@ -46,6 +46,7 @@ export const database: Database = {
   },
   loadDriver: async () => (await import('./driver.ts')).driver,
   loadContents: async () => (await import('./contents.ts')).listContents,
+  loadCounters: async () => (await import('./counters.ts')).spreadCounters,
   failover: {
     connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
     connectionLimitError: /Too many connections|max_user_connections/,

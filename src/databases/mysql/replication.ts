@@ -59,7 +59,7 @@ export const defineClient = (login: Login): readonly string[] => [
 const withAutocommit = "--init-command='SET autocommit = 1'"
 
 /** Returns the columns of all results by name. Each result has at most one row. */
-async function query(
+export async function query(
   { url, host, run }: ReplicaServer,
   ...statements: readonly string[]
 ): Promise<Record<string, string>> {

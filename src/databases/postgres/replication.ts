@@ -34,7 +34,7 @@ export const variables = ({ user, password, hosts, path }: DatabaseUrl) => ({
 
 const linesOf = (output: string): readonly string[] => output.split('\n').filter(Boolean)
 
-function query(server: ReplicaServer, ...statements: readonly string[]): Promise<string> {
+export function query(server: ReplicaServer, ...statements: readonly string[]): Promise<string> {
   const psql = ['psql', '-qAtX', `--host=${ownHost}`]
   const commands = statements.map((statement) => `--command=${statement}`)
   return server.run([...psql, '--set=ON_ERROR_STOP=1', ...commands], variables(server.url))

@@ -1,31 +1,26 @@
-// Selects the changes of a visit that a new world must repeat in its `setup`.
+// Divides the changes of a visit between the recorded item and the `setup` of a new world.
 import {
-  bodyValuesOf,
   type Exchange,
   isReading,
   isReplayable,
+  type NamedValue,
+  pathOnly,
   type Recording,
-  sends,
+  redirectOf,
   sendsMarker,
   urlPartsOf,
 } from './exchange.ts'
-import { findLogin, findReads, idsIn, type ItemId, sendsPassword } from './roles.ts'
-import { findSources, isCounter, isIdName, membersOf } from './values.ts'
+import { findLogin, idsIn, type ItemId, sendsPassword } from './roles.ts'
+import { findSources, isCounter, isIdName, membersOf, type NamedSource, placeholderNameOf } from './values.ts'
 
-/**
- * The changes that concern neither the recorded item nor the login.
- * @param ofWrite the requests that are a part of the write
- */
-export function findChanges(recording: Recording, write: Exchange, ofWrite: readonly Exchange[]): readonly Exchange[] {
-  const login = findLogin(recording, write)
-  const itemIds = findReads(recording, write).flatMap(({ id }) =>
-    id === undefined || isCounter(id.value) ? [] : id.value,
-  )
-  return recording.exchanges
-    .filter((exchange) => isReplayable(exchange) && !isReading(exchange) && exchange.path !== login?.path)
-    .filter((exchange) => !ofWrite.includes(exchange) && !sendsMarker(exchange, recording))
-    .filter((exchange) => !itemIds.some((id) => sends(exchange, id)))
+export interface Changes {
+  /** The changes that a new world repeats once. */
+  readonly ofSetup: readonly Exchange[]
+  /** The other changes of the recorded item. */
+  readonly ofItem: readonly Exchange[]
 }
+
+export const isChange = (exchange: Exchange): boolean => isReplayable(exchange) && !isReading(exchange)
 
 function shows(exchange: Exchange, value: string): boolean {
   if (!exchange.response.body.includes(value)) return false
@@ -37,44 +32,59 @@ function isNew({ exchanges }: Recording, change: Exchange, value: string): boole
   return !exchanges.slice(0, exchanges.indexOf(change)).some((earlier) => shows(earlier, value))
 }
 
-/** The values that a change sent or received, and that the app has shown afterwards but never before. */
-function introducedBy(recording: Recording, change: Exchange): readonly string[] {
-  const { exchanges } = recording
-  const later = exchanges.slice(exchanges.indexOf(change) + 1).filter(isReading)
-  return [...bodyValuesOf(change), ...membersOf(change).filter(({ name }) => isIdName(name))]
-    .map(({ value }) => value)
-    .filter((value) => value !== '' && !isCounter(value) && isNew(recording, change, value))
-    .filter((value) => later.some((exchange) => shows(exchange, value)))
+const segmentsOf = (path: string) => urlPartsOf(path).filter(({ isSegment, value }) => isSegment && value !== '')
+
+/** The word before the last number in a path, or else its last word, such as `issue` for /projects/1/issues. */
+function kindIn(path: string): string {
+  const last = segmentsOf(path).at(-1)
+  return placeholderNameOf((last && (isCounter(last.value) ? last.name : last.value))?.replace(/\.\w+$/, '') ?? '')
 }
 
-/** The new IDs in the response to a change that later requests send. A counter is the same in every new world. */
+/**
+ * The place in a change's response of the ID of the item that it has created. A number also occurs as the ID of other
+ * things, so the request that sends it must call it by the item's kind.
+ */
+export function findCreatedId(recording: Recording, change: Exchange, sent: NamedValue): NamedSource | undefined {
+  const sources = findSources(change, sent.value).filter(({ name }) => isIdName(name))
+  if (!isCounter(sent.value)) return isNew(recording, change, sent.value) ? sources[0] : undefined
+  const own = sources.find(({ name, source }) => {
+    const isNested = typeof source === 'string' && source.split('/').length > 3
+    return /^_?(id|pk|number)$/i.test(name) && !isNested
+  })
+  const isEcho = segmentsOf(change.path).at(-1)?.value === sent.value
+  const isOfKind = [pathOnly(change), redirectOf(change) ?? ''].some(
+    (path) => kindIn(path) === placeholderNameOf(sent.name),
+  )
+  return !isEcho && (isOfKind || /^_?id$/i.test(sent.name)) ? own : undefined
+}
+
+/** @param ofWrite the requests that are a part of the write */
+export function findChanges(recording: Recording, write: Exchange, ofWrite: readonly Exchange[]): Changes {
+  const { exchanges } = recording
+  const login = findLogin(recording, write)
+  const isLogin = (exchange: Exchange): boolean => exchange.path === login?.path && sendsPassword(recording, exchange)
+  const creators = ofWrite.filter(isChange)
+  function concernsItem(change: Exchange): boolean {
+    const earlier = creators.filter((creator) => exchanges.indexOf(creator) < exchanges.indexOf(change))
+    const sendsId = idsIn(change).some((sent) => earlier.some((creator) => findCreatedId(recording, creator, sent)))
+    return sendsId || sendsMarker(change, recording)
+  }
+  const changes = exchanges.filter(
+    (exchange) => isChange(exchange) && !isLogin(exchange) && !ofWrite.includes(exchange),
+  )
+  const { ofSetup = [], ofItem = [] } = Object.groupBy(changes, (change) =>
+    concernsItem(change) ? 'ofItem' : 'ofSetup',
+  )
+  return { ofSetup, ofItem }
+}
+
+/** The new IDs in the response to a change that later requests send, apart from counters. */
 export function createdIdsOf(recording: Recording, change: Exchange): readonly ItemId[] {
   const { exchanges } = recording
   const sent = exchanges.slice(exchanges.indexOf(change) + 1).flatMap(idsIn)
-  return [...Map.groupBy(sent, ({ value }) => value).keys()].flatMap((value) => {
-    const found = isCounter(value) ? undefined : findSources(change, value).find(({ name }) => isIdName(name))
-    if (found === undefined || !isNew(recording, change, value)) return []
-    const name = urlPartsOf(change.path).findLast((part) => part.isSegment && part.value !== '')?.value ?? ''
-    return [{ name, value, source: found.source }]
+  return [...Map.groupBy(sent, ({ value }) => value).values()].flatMap(([first]) => {
+    const found = isCounter(first!.value) ? undefined : findCreatedId(recording, change, first!)
+    if (found === undefined) return []
+    return [{ name: segmentsOf(change.path).at(-1)?.value ?? '', value: first!.value, source: found.source }]
   })
-}
-
-/** The changes that have created an account or other data, or have added to that, as a field does to a new table. */
-export function findCreations(
-  recording: Recording,
-  write: Exchange,
-  changes: readonly Exchange[],
-): readonly Exchange[] {
-  const { exchanges } = recording
-  const loginIndex = exchanges.indexOf(findLogin(recording, write)!)
-  const introduced = new Set<string>()
-  const creations: Exchange[] = []
-  for (const change of changes.filter(({ method }) => method !== 'PATCH')) {
-    const addsToCreation = urlPartsOf(change.path).some(({ value }) => introduced.has(value))
-    const values = [...introducedBy(recording, change), ...createdIdsOf(recording, change).map(({ value }) => value)]
-    for (const value of values) introduced.add(value)
-    const isSignUp = exchanges.indexOf(change) < loginIndex && sendsPassword(recording, change)
-    if (isSignUp || addsToCreation || values.length > 0) creations.push(change)
-  }
-  return creations
 }

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { basename } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Command, Option } from 'commander'
 import { healFault } from '#chaos/inject.ts'
@@ -14,6 +15,9 @@ import { type Alias, findFrontends, type Frontend, type FrontendOptions } from '
 import { type Archive, readArchive, recordingOf } from './har.ts'
 import { RecordingProxy } from './proxy.ts'
 import { recordWorkload } from './record-workload.ts'
+import { changesOfVisit, textsToFind } from './proof.ts'
+import { setupNameOf } from './save.ts'
+import { listStoredData } from './stored-data.ts'
 import { readVisit, saveVisit, visitFileOf } from './saved-visit.ts'
 import { type ComposeTopology, hasHttpWorkload } from '#compose/topology.ts'
 import { EnvironmentError, reasonOf } from '#util/errors.ts'
@@ -121,6 +125,7 @@ async function record(command: readonly string[], options: RecordOptions): Promi
   const definition = await loadRecordable(options.topology)
   const visitFile = visitFileOf(definition.file.path)
   const saved = options.again ? await readVisit(visitFile) : undefined
+  if (saved !== undefined) refuseSecondSetup(definition, saved)
   const markers = markersOf(options, saved)
   const archive = options.har === undefined ? undefined : await readArchive(options.har, markers)
   const visit = new Visit(command, markers, options.port ?? 0)
@@ -149,10 +154,19 @@ async function record(command: readonly string[], options: RecordOptions): Promi
     let recording: Recording
     if (saved === undefined) {
       const frontends = await findFrontends(world, definition, options, ready)
+      const listData = (texts: readonly string[]) =>
+        listStoredData({ world, definition, texts, signal: manager.signal })
+      const before = archive ? undefined : await showStep('List the data before the visit', () => listData([]))
       recording = await (archive
         ? importArchive(archive, options.service === undefined ? frontends : [frontends[0]])
         : visit.record(world, frontends, manager.signal))
       isSaved = await keepVisit(visitFile, recording)
+      if (before !== undefined && !manager.signal.aborted) {
+        const texts = textsToFind(recording)
+        const after = await showStep('List the data after the visit', () => listData(texts))
+        recording = { ...recording, stored: changesOfVisit(recording, before, after) }
+        if (isSaved) await saveVisit(visitFile, recording)
+      }
     } else recording = { ...saved, ...markers }
     manager.signal.throwIfAborted()
     visit.requireComplete()
@@ -176,6 +190,15 @@ async function record(command: readonly string[], options: RecordOptions): Promi
   } finally {
     printNotice(stillRunningHint(options.world))
   }
+}
+
+/** @throws EnvironmentError if a new world would repeat the visit twice */
+function refuseSecondSetup({ file, includedFiles }: Definition, saved: Recording): void {
+  const name = setupNameOf(saved)
+  if (includedFiles.some((path) => basename(path) === name))
+    throw new EnvironmentError(
+      `${displayPath(file.path)} already has the steps of the saved visit; delete "include: ${name}" and the workload from it, and try again`,
+    )
 }
 
 function importArchive(archive: Archive, frontends: readonly Frontend[]): Promise<Recording> {

@@ -119,6 +119,12 @@ export class Correlator {
     )
   }
 
+  /** The link that ended the previous session. An app may not show its login form during a session. */
+  findLogout(): Exchange | undefined {
+    const isLogout = ({ method, path }: Exchange): boolean => method === 'GET' && /(log|sign)[-_]?(out|off)/i.test(path)
+    return this.#login && this.#before(this.#login).findLast(isLogout)
+  }
+
   /** The requests that set a cookie which `user` sends, and which none of the `included` ones sets. */
   findCookieSetters(user: Exchange, included: readonly Exchange[]): readonly Exchange[] {
     const earlier = this.#before(user)

@@ -1,32 +1,18 @@
 import '#cli/register.ts'
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
-import { test, type TestContext } from 'node:test'
+import { test } from 'node:test'
 import { selectValue } from '#util/html.ts'
 import {
   type App,
   type Browser,
-  createBrowser,
-  derive,
   editMarker,
   formApp,
   jsonApp,
   marker,
   password,
-  startApp,
+  record,
 } from '#test/fixtures/recorder-apps.ts'
-
-/** Records a visit, and derives its workload from an app that has lost all data. */
-async function record(context: TestContext, app: App, visit: (browser: Browser) => Promise<unknown>, replayed = app) {
-  const { proxy, frontend, reset } = await startApp(context, app)
-  await visit(createBrowser(proxy.url))
-  reset(replayed)
-  const { draft, dropped } = await derive(context, proxy.recording)
-  const { variables } = draft
-  const text = JSON.stringify({ setup: draft.setup, workload: draft.workload }).replaceAll(frontend.origin, '')
-  assert.doesNotMatch(text, /t0k3n|w0rd|eyJ|[\da-f]{8}-/)
-  return { ...(JSON.parse(text) as Pick<typeof draft, 'setup' | 'workload'>), variables, dropped }
-}
 
 async function submit(browser: Browser, page: string, action: string, fields: Record<string, string | File>) {
   const csrf = selectValue({ selector: '[name=csrf]' }, (await browser(page)).text)!
@@ -229,6 +215,7 @@ test('the first account and the other data become the setup, and their pages are
     [
       ['/owner', undefined],
       ['/login', undefined],
+      ['/track', undefined],
       ['/cards', { card: '/id' }],
     ],
   )

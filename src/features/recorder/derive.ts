@@ -2,19 +2,21 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isOfWorker } from '#schema/load/uses.ts'
 import type { TrialReply } from '#schema/load/trial.ts'
+import { formatList } from '#schema/values.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { nameRequests } from '#compose/search/find-requests.ts'
 import { calleesOf } from '#compose/search/request-traffic.ts'
-import { findChanges, findCreations } from './changes.ts'
+import { type Changes, findChanges, isChange } from './changes.ts'
 import { type Choices, type Draft, draftWorkload, type Project } from './draft.ts'
 import { describeExchange, type Exchange, isDownload, isPage, pathOnly, type Recording, sends } from './exchange.ts'
-import { explainFailure, type Failure } from './failures.ts'
+import { describeFailedStep, explainFailure, type Failure } from './failures.ts'
 import type { Measure, Replayer } from './replay.ts'
 import { type Omission, omissions } from './request.ts'
 import {
   actionOf,
   findComparablePages,
   findCompletions,
+  findFurtherSteps,
   findPages,
   findReads,
   findUpdates,
@@ -22,9 +24,11 @@ import {
   isSearch,
   type ItemRequest,
 } from './roles.ts'
-import { RecordedSetup } from './replay-setup.ts'
+import { changesIn, findGaps, type StoredData, textsToFind } from './proof.ts'
+import { type FailedStep, replaySetup } from './replay-setup.ts'
 import { looksRandom } from './values.ts'
 
+type Period = readonly [before: StoredData, after: StoredData]
 type Table = TrialReply['tables'][number]
 
 export interface DeriveOptions {
@@ -46,10 +50,21 @@ export interface Derived {
   readonly reached: Readonly<Record<string, readonly string[]>>
   /** A sentence for each request that the user has shown, but that did not work in the replay. */
   readonly dropped: readonly string[]
+  /** Absent unless the data after the visit is known. */
+  readonly proof?: Proof | undefined
+}
+
+export interface Proof {
+  /** A sentence for each part of the visit's data that the replay lacks. */
+  readonly gaps: readonly string[]
+  /** The services whose data could not be compared. */
+  readonly unlisted: readonly string[]
+  /** Whether the replay has each change of the visit. */
+  readonly hasAllChanges: boolean
 }
 
 /** The limits on the candidates to try. A trial that fails can take 10 s. */
-const limits = { writes: 4, reads: 4, updates: 3, pages: 40, pagesMs: 60_000, compared: 20 }
+const limits = { writes: 4, steps: 6, reads: 4, updates: 3, pages: 40, pagesMs: 60_000, compared: 80 }
 /** How long the tables are watched after a write. */
 const lateMs = { withWorker: 10_000, withoutWorker: 2000 }
 const effectWithin = '30s'
@@ -63,29 +78,66 @@ class Derivation {
   /** The trials' replies, by workload. Different choices often give the same workload. */
   readonly #replies = new Map<string, TrialReply>()
   readonly #dropped: string[] = []
-  readonly #setup: RecordedSetup
+  /** The changes that the replay lacks. */
+  readonly #omitted = new Set<Exchange>()
+  #project: Project
+  #failedSteps: readonly FailedStep[] = []
 
   constructor(options: DeriveOptions) {
     this.#options = options
-    this.#setup = new RecordedSetup(options.recording, options.project, options.replayer, options.note)
+    this.#project = options.project
   }
 
   async run(): Promise<Derived> {
-    const proven = await this.#addRead(await this.#setUpWrite())
+    const changes = this.#findChanges()
+    const ofSetup = await this.#listDataAround(() => this.#setUp(changes), lateMs.withoutWorker)
+    await this.#spreadCounters()
+    const written = await this.#addRead(await this.#findWrite())
+    const proven = await this.#addRead(await this.#addSteps(written, changes))
     const { choices, reached, workers } = await this.#addRequests(proven)
     const tables = await this.#findTables(choices, workers)
     const complete = await this.#addUpdate(await this.#addReads(await this.#addEffect(choices, tables.late)))
     this.#options.note('removing what the app does not need')
-    const shortest = await this.#omit(complete, omissions)
+    let final = await this.#omit(complete, omissions)
     // An omitted field may have taken the key to a table.
-    const { tables: remaining } = await this.#try(shortest)
+    const { tables: remaining } = await this.#try(final)
     const direct = tables.direct.filter((table) => remaining.some((other) => isSameTable(table, other)))
-    const draft = this.#draft(await this.#addPages(shortest))
-    return { draft, tables: { ...tables, direct }, reached, dropped: this.#dropped }
+    const ofWorkload = await this.#listDataAround(
+      async () => {
+        final = await this.#addPages(final)
+        await this.#options.replayer.trial(this.#draft(final))
+      },
+      workers.length > 0 ? lateMs.withWorker : 0,
+    )
+    const draft = this.#draft(final)
+    this.#nameUnusedChanges(changes, final, draft)
+    const proof = ofSetup && ofWorkload && this.#prove(draft, ofSetup, ofWorkload)
+    return { draft, tables: { ...tables, direct }, reached, dropped: this.#dropped, proof }
+  }
+
+  /** Undefined if there is nothing to compare the data with. @param settleMs the time for the jobs that `work` causes */
+  async #listDataAround(work: () => Promise<void>, settleMs: number): Promise<Period | undefined> {
+    const { recording, replayer, note } = this.#options
+    if (recording.stored === undefined) return work().then(() => undefined)
+    const before = await replayer.listData([])
+    await work()
+    note('comparing the data with that of the visit')
+    await replayer.pause(settleMs)
+    return [before, await replayer.listData(textsToFind(recording))]
+  }
+
+  #prove({ ofWrite }: Draft, ...periods: readonly Period[]): Proof {
+    const { recording } = this.#options
+    const replayed = changesIn(...periods)
+    const gaps = [...findGaps(recording, recording.stored!, replayed, ofWrite)]
+    const omitted = [...new Set([...this.#omitted].map(describeExchange))]
+    if (gaps.length > 0 && omitted.length > 0) gaps.push(`The recording left out ${formatList(omitted)}.`)
+    const unlisted = [...new Set([...recording.stored!.unlisted, ...replayed.unlisted])]
+    return { gaps, unlisted, hasAllChanges: omitted.length === 0 }
   }
 
   #draft(choices: Choices): Draft {
-    return draftWorkload(this.#options.recording, this.#setup.project, choices)
+    return draftWorkload(this.#options.recording, this.#project, choices)
   }
 
   async #try(choices: Choices): Promise<TrialReply> {
@@ -105,9 +157,11 @@ class Derivation {
       .slice(0, limits.writes)
       .flatMap((write) => {
         const reads = replayer.hasTables ? [undefined] : this.#listLoadReads(write)
-        return [false, true].flatMap((isFresh) =>
-          reads.map((read) => ({ write, isFresh, read: read?.exchange, id: read?.id })),
-        )
+        // A write that first uploads a file may seem to work without that upload.
+        const countChanges = (isFresh: boolean): number =>
+          this.#draft({ write, isFresh }).ofWrite.filter(isChange).length
+        const forms = countChanges(true) > countChanges(false) ? [true, false] : [false, true]
+        return forms.flatMap((isFresh) => reads.map((read) => ({ write, isFresh, read: read?.exchange, id: read?.id })))
       })
   }
 
@@ -123,24 +177,55 @@ class Derivation {
     return (replayer.hasTables ? own : [...own, ...searches]).slice(0, limits.reads)
   }
 
-  /** Repeats what the user has created. If the write needs more, it also repeats the other changes before it. */
-  async #setUpWrite(): Promise<Choices> {
+  #findChanges(): Changes {
     const { recording } = this.#options
     const writes = findWrites(recording).slice(0, limits.writes)
     const ofWrites = writes.flatMap((write) => this.#draft({ write, isFresh: true }).ofWrite)
-    const changes = findChanges(recording, writes[0]!, ofWrites)
-    const creations = findCreations(recording, writes[0]!, changes)
-    await this.#setup.add(creations)
-    const earlier = recording.exchanges.slice(0, recording.exchanges.indexOf(writes[0]!))
-    const choices = await this.#findWrite().catch(async (error: unknown) => {
-      const remaining = changes.filter((change) => earlier.includes(change) && !this.#setup.has(change))
-      if (!(error instanceof EditNeeded) || !(await this.#setup.add(remaining))) throw error
-      this.#replies.clear()
-      return this.#findWrite()
-    })
-    for (const creation of creations.filter((change) => !this.#setup.has(change)))
-      this.#dropped.push(`${describeExchange(creation)} was left out of "setup", because it failed in the replay.`)
+    const { ofSetup, ofItem } = findChanges(recording, writes[0]!, ofWrites)
+    const all = new Set([...ofItem, ...ofWrites.filter(isChange)])
+    return { ofSetup, ofItem: recording.exchanges.filter((exchange) => all.has(exchange)) }
+  }
+
+  async #setUp({ ofSetup: changes }: Changes): Promise<void> {
+    const { recording, project, replayer } = this.#options
+    const replayed = await replaySetup(recording, project, replayer, { changes, write: findWrites(recording)[0]! })
+    this.#project = replayed.project
+    this.#failedSteps = replayed.failed
+    for (const step of replayed.failed.filter(({ exchange }) => changes.includes(exchange))) {
+      this.#omitted.add(step.exchange)
+      this.#dropped.push(describeFailedStep(step))
+    }
+  }
+
+  /** Afterwards, a number that is taken for the item's ID fails its trial if it is the ID of something else. */
+  async #spreadCounters(): Promise<void> {
+    const stores = await this.#options.replayer.spreadCounters()
+    if (stores.length > 0)
+      this.#dropped.push(`The counters of ${formatList(stores)} could not be changed, so check each use of {id}.`)
+  }
+
+  /** Adds the item's later changes to the write, such as the upload of its file. */
+  async #addSteps(proven: Choices, { ofItem }: Changes): Promise<Choices> {
+    const { recording, note } = this.#options
+    const { ofWrite } = this.#draft(proven)
+    const steps = findFurtherSteps(recording, proven.write, ofItem).filter((step) => !ofWrite.includes(step))
+    let choices = proven
+    for (const step of steps.slice(0, limits.steps)) {
+      note(`trying ${describeExchange(step)}`)
+      const longer = { ...choices, completion: [...(choices.completion ?? []), step] }
+      if (await this.#works(longer)) choices = longer
+      else if (await this.#works({ ...longer, isFresh: true })) choices = { ...longer, isFresh: true }
+      else this.#drop(step, await this.#try(longer))
+    }
     return choices
+  }
+
+  #nameUnusedChanges({ ofItem }: Changes, { update }: Choices, { ofWrite }: Draft): void {
+    const used = [...ofWrite, ...(update ? [update] : []), ...this.#omitted].map(describeExchange)
+    const unused = ofItem.filter((change) => !used.includes(describeExchange(change)))
+    for (const change of unused) this.#omitted.add(change)
+    for (const name of new Set(unused.map(describeExchange)))
+      this.#dropped.push(`${name} was left out, because it changed the item that the write and the update replace.`)
   }
 
   async #findWrite(): Promise<Choices> {
@@ -163,7 +248,7 @@ class Derivation {
     for (const choices of accepted === undefined ? [] : continuationsOf(recording, accepted))
       if (isStored(await this.#try(choices))) return choices
     if (temporary[0] !== undefined) return temporary[0]
-    throw new EditNeeded(explainFailure(recording, failures[0]))
+    throw new EditNeeded(explainFailure(recording, failures[0], this.#failedSteps))
   }
 
   async #addRead(choices: Choices): Promise<Choices> {
@@ -180,6 +265,7 @@ class Derivation {
     const { status = null } = problem!.request ?? {}
     let reason = problem!.kind === 'update' ? 'changed nothing that a read shows' : 'did not show a new item'
     if (status === null || status >= 400) reason = status === null ? 'got no response' : `got status ${status}`
+    if (isChange(exchange)) this.#omitted.add(exchange)
     this.#dropped.push(`${describeExchange(exchange)} was left out, because it ${reason} in the replay.`)
   }
 
@@ -259,7 +345,7 @@ class Derivation {
       return isStatic || isUsed || needsMore ? [] : [{ path, page, isOfData }]
     })
     const sorted = pages.toSorted((left, right) => Number(right.isOfData) - Number(left.isOfData))
-    return new Map(sorted.slice(0, limits.pages).map(({ path, page }) => [path, page]))
+    return new Map(sorted.slice(0, 2 * limits.compared).map(({ path, page }) => [path, page]))
   }
 
   /** This also proves that the login can be repeated, which a sign-up cannot. */
@@ -271,7 +357,8 @@ class Derivation {
     let working = await replayer.findWorkingPages(draft)
     if (working === null) {
       const reply = await replayer.trial(this.#draft(proven), { sharesLogin: false })
-      if (reply.problem !== null) throw new EditNeeded(explainFailure(recording, { choices: proven, draft, reply }))
+      if (reply.problem !== null)
+        throw new EditNeeded(explainFailure(recording, { choices: proven, draft, reply }, this.#failedSteps))
       working = (await replayer.findWorkingPages(draft)) ?? []
     }
     return {

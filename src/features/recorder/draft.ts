@@ -3,7 +3,7 @@ import { escapeDollars } from '#util/json-strings.ts'
 import { isPlaceholder } from '#util/secret-patterns.ts'
 import { isDistinctive } from '#util/secrets.ts'
 import { memoize } from '#util/memoize.ts'
-import { createdIdsOf } from './changes.ts'
+import { createdIdsOf, findCreatedId } from './changes.ts'
 import { completesItem, Correlator, type Supplier } from './correlate.ts'
 import {
   bodyValuesOf,
@@ -44,7 +44,7 @@ export interface Choices {
   readonly write: Exchange
   /** Whether each write obtains its own tokens and IDs. Otherwise the login captures them once. */
   readonly isFresh: boolean
-  /** The requests that must follow the write before the app stores it, such as a confirmation. */
+  /** The requests that follow the write and complete its item, such as a confirmation or an attachment. */
   readonly completion?: readonly Exchange[]
   /** Set if a later request selects the item by its ID. */
   readonly id?: ItemId | undefined
@@ -168,7 +168,9 @@ class Drafter {
     for (const change of changes) {
       this.#login = findLogin(this.#recording, change)
       this.#correlator = new Correlator(this.#recording, this.#login, { hasKey: false })
-      for (const exchange of [this.#correlator.findLoginPage(), this.#login])
+      const hasSession = this.#steps.setup.size > 0 && !this.#steps.setup.has(this.#login!)
+      const logout = hasSession ? this.#correlator.findLogout() : undefined
+      for (const exchange of [logout, this.#correlator.findLoginPage(), this.#login])
         if (exchange) this.#include(exchange, 'setup')
       for (const setter of this.#correlator.findCookieSetters(change, [...this.#steps.setup.keys()]))
         this.#include(setter, 'setup')
@@ -332,10 +334,28 @@ class Drafter {
       return supplier && this.#capture(part, supplier, 'update')
     }
     const isNumber = mayBeId && /^[1-9]\d*$/.test(value)
-    const { write, completion = [], isFresh } = this.#choices
-    return isNumber && isFresh && [write, ...completion].includes(use.exchange)
-      ? this.#newNumber(part, use.exchange)
-      : undefined
+    if (!isNumber) return undefined
+    if (use.sequence === 'setup') return this.#laterNumber(part, use.exchange)
+    const isNew = this.#isCompletion(use) || (this.#choices.isFresh && use.exchange === this.#choices.write)
+    return isNew ? this.#newNumber(part, use.exchange) : undefined
+  }
+
+  #isCompletion({ exchange, sequence }: Use): boolean {
+    return sequence === 'write' && this.#choices.completion?.includes(exchange) === true
+  }
+
+  /** A new world lacks the recorded item, so the items that were created after it may get other numbers there. */
+  #laterNumber(part: Part, user: Exchange): string | undefined {
+    const { exchanges } = this.#recording
+    const later = exchanges.slice(exchanges.indexOf(this.#choices.write), exchanges.indexOf(user))
+    for (const exchange of later.filter((change) => this.#steps.setup.has(change) && !isReading(change)).toReversed()) {
+      const found = findCreatedId(this.#recording, exchange, part)
+      if (found === undefined) continue
+      // Another kind of item may have the same number.
+      const value = `${exchanges.indexOf(exchange)} ${part.value}`
+      return this.#capture({ ...part, value }, { exchange, source: found.source }, 'setup')
+    }
+    return undefined
   }
 
   #isItemId(part: Part, { exchange, sequence }: Use): boolean {
@@ -360,13 +380,18 @@ class Drafter {
     return this.#writeCorrelator.itemSuppliersOf(value, edit, isOfItem, read)
   }
 
+  /** A value is a password because of its field. A distinctive one is replaced anywhere, or it would be saved. */
   #isTypedPassword(part: Part, { exchange }: Use): boolean {
-    const { value, place } = part
+    const { name, value, place } = part
     if (!this.#inputs.passwords.includes(value)) return false
-    if (!/^[a-z]+$/i.test(value) || isDistinctive(value)) return true
-    // A password such as `admin` may also be a part of a path, or the user's name beside a field named `password`.
+    if (isDistinctive(value)) return true
+    const kind = this.#inputs.kindOf(name)
+    if (kind !== undefined) return kind === 'password'
+    // A script may send a password under any name, but then the request has no other field for one.
     const isInPath = place === 'segment' && exchange.path.includes(`/${value}`)
-    return !isInPath && !bodyValuesOf(exchange).some((other) => other.value === value && isPasswordName(other.name))
+    const isForPassword = (other: NamedValue): boolean =>
+      isPasswordName(other.name) || this.#inputs.kindOf(other.name) === 'password'
+    return !isInPath && !bodyValuesOf(exchange).some(isForPassword)
   }
 
   /**
@@ -436,8 +461,9 @@ class Drafter {
     const current = sequence === 'update' ? this.#currentToken(part, exchange) : undefined
     if (current !== undefined) return current
     const isFresh = this.#choices.isFresh && sequence === 'write'
-    const creator = (isFresh ? this.#writeCorrelator : this.#correlator).creatorOf(part, exchange)
-    if (creator !== undefined) return isFresh ? this.#createdId(part, creator, exchange) : undefined
+    const isNew = isFresh || this.#isCompletion({ exchange, sequence })
+    const creator = (isNew ? this.#writeCorrelator : this.#correlator).creatorOf(part, exchange)
+    if (creator !== undefined) return isNew ? this.#createdId(part, creator, exchange) : undefined
     if (isFresh && part.name !== 'authorization') {
       const recent = this.#writeCorrelator.suppliersOf(part, exchange)
       const latest = recent.find((candidate) => this.#steps.write.has(candidate.exchange)) ?? recent.at(-1)
@@ -515,8 +541,8 @@ class Drafter {
 }
 
 /** Drafts the requests that repeat these changes, in the order in which they must be sent. */
-export function draftSetup(recording: Recording, project: Project, changes: readonly Exchange[]) {
-  return new Drafter(recording, project, { write: changes[0]!, isFresh: false }).draftSetup(changes)
+export function draftSetup(recording: Recording, project: Project, changes: readonly Exchange[], write: Exchange) {
+  return new Drafter(recording, project, { write, isFresh: false }).draftSetup(changes)
 }
 
 export function draftWorkload(recording: Recording, project: Project, choices: Choices): Draft {

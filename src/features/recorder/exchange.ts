@@ -45,6 +45,20 @@ export interface Recording extends Markers {
   /** The values of the password inputs, if a browser has reported them. */
   readonly typedPasswords: readonly string[]
   readonly hasWebSocket: boolean
+  /** What the visit has stored. Absent if it was made elsewhere. */
+  readonly stored?: StoredChanges | undefined
+}
+
+/** The result of a visit, or of its replay. A place is a table or a volume, such as `db:orders` or `app:/uploads`. */
+export interface StoredChanges {
+  /** The places that have changed. */
+  readonly changed: readonly string[]
+  /** For each table, those of the visit's texts that it contains. */
+  readonly texts: Readonly<Record<string, readonly string[]>>
+  /** The digests of the files in all volumes and containers. */
+  readonly files: readonly string[]
+  /** The services whose data cannot be listed. */
+  readonly unlisted: readonly string[]
 }
 
 /**
@@ -92,8 +106,12 @@ export async function parseFields(body: Buffer, type = ''): Promise<readonly Fie
 
 export const pathOnly = ({ path }: Exchange): string => path.split('?')[0]!
 
+/** Shortens each segment that may be a token. */
+export const withoutTokens = (path: string): string => path.replaceAll(/(?<=\/)(?=[^/]*\d)[^/]{20,}/g, '…')
+
 /** Describes a request without its query, which may contain a token. */
-export const describeExchange = (exchange: Exchange): string => `${exchange.method} ${pathOnly(exchange)}`
+export const describeExchange = (exchange: Exchange): string =>
+  `${exchange.method} ${withoutTokens(pathOnly(exchange))}`
 
 export interface NamedValue {
   /** The name of a field or a parameter. A segment of a path has that of the preceding segment. */
@@ -189,7 +207,7 @@ export function redirectOf({ response }: Exchange): string | undefined {
 /** Whether a template can send the request, and accept its response. */
 export function isReplayable({ method, response: { status } }: Exchange): boolean {
   const isAccepted = (status >= 200 && status < 300) || status === 302 || status === 303
-  return isAccepted && ['GET', 'POST', 'PUT', 'PATCH'].includes(method)
+  return isAccepted && ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'].includes(method)
 }
 
 export const isPage = ({ method, response }: Exchange): boolean =>

@@ -2,9 +2,11 @@
 import { responseOf, type TrialReply } from '#schema/load/trial.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { formatResponse } from '#compose/start/setup/symptoms.ts'
+import { shapeOf } from '#compose/search/links.ts'
 import { formatTrial } from '#compose/start/trial.ts'
 import type { Choices, Draft } from './draft.ts'
-import { describeExchange, type Recording, sends } from './exchange.ts'
+import { describeExchange, type Exchange, type Recording, redirectOf, sends, withoutTokens } from './exchange.ts'
+import type { FailedStep } from './replay-setup.ts'
 import { findLogin, findWrites } from './roles.ts'
 
 export interface Failure {
@@ -74,7 +76,7 @@ function remedyFor(recording: Recording, { choices: { write }, draft, reply }: F
   if (kind === 'login') return loginRemedy
   const missing =
     draft.unexplained.length === 0 ? '' : ` No recorded response had the value of ${draft.unexplained.join(', ')}.`
-  return `Repeating the other changes of your visit did not help.${missing} If the write needs something that the app's pages cannot create, add a command to "setup", and record again.`
+  return `The other changes of your visit were repeated before it.${missing} If the write needs something that the app's pages cannot create, add a command to "setup", and record again.`
 }
 
 function describeProblem({ problem }: TrialReply): string {
@@ -82,18 +84,65 @@ function describeProblem({ problem }: TrialReply): string {
   return response === undefined ? `Problem: ${problem!.message}` : formatResponse(response)
 }
 
-/** @param failure the failure of the most likely write; undefined if none could be tried */
-export function explainFailure(recording: Recording, failure: Failure | undefined): string {
+function describeRecorded(exchange: Exchange): string {
+  const target = redirectOf(exchange)?.split('?')[0]
+  const redirect = target === undefined ? '' : `, and a redirect to ${withoutTokens(target)}`
+  return `In your visit, ${describeExchange(exchange)} got status ${exchange.response.status}${redirect}.`
+}
+
+export function describeFailedStep({ exchange, problem }: FailedStep): string {
+  const reason = problem
+    ? `it failed in the replay (${problem.problem})`
+    : 'it needs a value from a request that failed'
+  return `${describeExchange(exchange)} was left out of "setup", because ${reason}.`
+}
+
+/** The latest request up to the write that is like the one which has failed in the trial. */
+function findRecorded({ exchanges }: Recording, { choices, reply }: Failure): Exchange | undefined {
+  const { method, url = '', status = null } = reply.problem!.request ?? {}
+  const shape = shapeOf(URL.parse(url)?.pathname ?? url.split('?')[0]!)
+  if (status === null) return undefined
+  return exchanges
+    .slice(0, exchanges.indexOf(choices.write) + 1)
+    .findLast((exchange) => exchange.method === method && shapeOf(exchange.path.split('?')[0]!) === shape)
+}
+
+/** An earlier difference may be the cause of all later ones. */
+function describeFirstDifference({ exchange, problem }: FailedStep): readonly string[] {
+  return [
+    `The first response that differed from your visit was an earlier one. ${describeRecorded(exchange)} In the replay:`,
+    problem?.response === undefined ? `Problem: ${problem?.problem}` : formatResponse(problem.response),
+    'If that request needs something that a new world lacks, add a command to "setup".',
+  ]
+}
+
+/**
+ * @param failure the failure of the most likely write; undefined if none could be tried
+ * @param failedSteps the requests that have failed in the setup
+ */
+export function explainFailure(
+  recording: Recording,
+  failure: Failure | undefined,
+  failedSteps: readonly FailedStep[],
+): string {
   if (failure === undefined)
     return 'the recording has no request that reads the saved item, and no database under "dependencies" can be searched for it. Record again, and open the item after you have saved it.'
   const subject =
     failure.reply.problem!.kind === 'login' ? 'login' : `write, ${describeExchange(failure.choices.write)},`
   const unsupported = unsupportedFeaturesOf(recording)
+  const recorded = findRecorded(recording, failure)
+  const { exchanges } = recording
+  const earlier = failedSteps.find(
+    ({ exchange }) => exchanges.indexOf(exchange) < exchanges.indexOf(recorded ?? failure.choices.write),
+  )
+  const isOfRequest = ['login', 'write', 'request'].includes(failure.reply.problem!.kind)
+  const advice = earlier && isOfRequest ? describeFirstDifference(earlier) : [remedyFor(recording, failure)]
   return [
     `the recorded ${subject} does not work in a new world.`,
     ...formatTrial(failure.reply),
     describeProblem(failure.reply),
-    ...(unsupported.includes(singleSignOnMessage) ? [] : [remedyFor(recording, failure)]),
+    ...(recorded === undefined ? [] : [describeRecorded(recorded)]),
+    ...(unsupported.includes(singleSignOnMessage) ? [] : advice),
     ...unsupported,
   ].join('\n')
 }

@@ -35,6 +35,13 @@ export class Inputs {
     this.passwords = [...new Set([...typedPasswords, ...named])].filter((value) => value !== '')
   }
 
+  /** Undefined if no page had an input with this name. */
+  kindOf(name: string): 'password' | 'other' | undefined {
+    const alike = this.#inputs.filter((input) => input.name === name)
+    if (alike.length === 0) return undefined
+    return alike.some(({ isPassword }) => isPassword) ? 'password' : 'other'
+  }
+
   /** Who filled in a field; undefined if no page had its input. */
   authorOf({ name, value }: NamedValue): 'app' | 'user' | undefined {
     const alike = this.#inputs.filter((input) => input.name === name)

@@ -11,10 +11,10 @@ import { type Definition, reloadDefinition } from '#compose/load/definition.ts'
 import type { ComposeWorld } from '#compose/health.ts'
 import { maxUploadBytes } from '#compose/load/http-workload.ts'
 import { finishSetup } from '#compose/start/startup.ts'
-import { type Derived, type DeriveOptions, deriveWorkload } from './derive.ts'
+import { type Derived, type DeriveOptions, deriveWorkload, type Proof } from './derive.ts'
 import type { Recording } from './exchange.ts'
 import { createReplayer } from './replay.ts'
-import { requireNoSecrets, saveWorkload, uploadNameOf } from './save.ts'
+import { requireNoSecrets, saveWorkload, setupNameOf, uploadNameOf } from './save.ts'
 import { formatList } from '#schema/values.ts'
 
 export interface RecordOptions extends ReadyOptions {
@@ -31,15 +31,30 @@ function statedUrlsOf({ file }: Definition): DeriveOptions['databaseUrls'] {
   return Object.fromEntries(urls)
 }
 
+function describeProof(proof: Proof | undefined): readonly string[] {
+  if (proof === undefined)
+    return ['The visit was made elsewhere, so its data was not compared with that of the replay.']
+  const { gaps, unlisted, hasAllChanges } = proof
+  const sentences =
+    gaps.length === 0 ? [] : ['A new world lacks a part of your visit, and each drill will say so.', ...gaps]
+  if (unlisted.length > 0)
+    return [
+      ...sentences,
+      `firedrill cannot list the data of ${formatList(unlisted)}, so that was not compared with your visit.`,
+    ]
+  if (gaps.length > 0) return sentences
+  const finding = 'The replay changed every table and volume that your visit changed, and stored your texts and files.'
+  return [hasAllChanges ? `Every new world repeats your visit. ${finding}` : finding]
+}
+
 function describeFindings({
-  draft: { setup, workload },
+  draft: { workload },
   tables: { direct, late },
   dropped,
+  proof,
 }: Derived): readonly string[] {
   const list = (tables: typeof direct): string => formatList(tables.map(({ table }) => table))
-  const sentences: string[] = []
-  if (setup.length > 0)
-    sentences.push('Every new world repeats what you have created, with the requests under "setup".')
+  const sentences = [...describeProof(proof)]
   if (direct.length > 0) sentences.push(`The write stores its key in ${list(direct)}.`)
   if (workload['effect'] !== undefined && late.length > 0)
     sentences.push(
@@ -74,7 +89,7 @@ export async function recordWorkload(
   function storeUpload(content: Buffer, extension: string): string {
     if (content.length > maxUploadBytes)
       throw new EditNeeded(
-        `the uploaded file is too large to be sent with every write. Record again with a file of at most ${maxUploadBytes / 1024} KiB.`,
+        `an uploaded file is too large to be replayed. Record again with a file of at most ${maxUploadBytes / 1024} KiB.`,
       )
     const path = join(folder.path, uploadNameOf(content, extension))
     writeFileSync(path, content)
@@ -91,7 +106,7 @@ export async function recordWorkload(
   })
   requireNoSecrets(derived.draft, recording)
   options.signal.throwIfAborted()
-  const { yaml, notes } = await saveWorkload(definition, derived, uploads)
+  const { yaml, notes } = await saveWorkload(definition, derived, uploads, setupNameOf(recording))
   const heading = `This workload works, and is now in ${displayPath(definition.file.path)}:`
   const sentences = [...describeFindings(derived), ...notes].flatMap((sentence) => wrapLine(sentence, 100, 2))
   return [heading, '', yaml, '', ...sentences].join('\n')

@@ -1,7 +1,7 @@
 // Replays the changes of a visit, and keeps those that work as requests of the topology's `setup`.
 import { draftSetup, type Project } from './draft.ts'
-import { describeExchange, type Exchange, isReading, type Recording } from './exchange.ts'
-import type { Replayer } from './replay.ts'
+import type { Exchange, Recording } from './exchange.ts'
+import type { Replayer, SetupProblem } from './replay.ts'
 import { placeholdersIn, type Request } from './request.ts'
 
 /** An installer may store the host as the app's address, and the others say what the request is and who sends it. */
@@ -14,63 +14,75 @@ function withEssentialHeaders(request: Request): Request {
   return kept.length === 0 ? bare : { ...request, headers: Object.fromEntries(kept) }
 }
 
-/** The requests that have set up the world. None can be taken back, so the list only grows. */
-export class RecordedSetup {
-  /** The project with the steps so far. */
-  project: Project
-  readonly #recording: Recording
-  readonly #replayer: Replayer
-  readonly #note: (text: string) => void
-  readonly #sent = new Set<Exchange>()
+/** A request that failed in the replay, or that could not be sent. */
+export interface FailedStep {
+  readonly exchange: Exchange
+  /** Undefined if it needs a value from an earlier request that has failed. */
+  readonly problem?: SetupProblem
+}
 
-  constructor(recording: Recording, project: Project, replayer: Replayer, note: (text: string) => void) {
-    this.project = project
-    this.#recording = recording
-    this.#replayer = replayer
-    this.#note = note
+export interface ReplayedSetup {
+  /** The project with the steps that have worked. */
+  readonly project: Project
+  /** In the order of the replay. They include the requests that only supply a token or a login. */
+  readonly failed: readonly FailedStep[]
+}
+
+interface Pending {
+  readonly exchange: Exchange
+  /** The forms that are left to try, the shortest first. */
+  readonly variants: readonly Request[]
+}
+
+function variantsOf(request: Request): readonly Request[] {
+  const short = withEssentialHeaders(request)
+  return JSON.stringify(short) === JSON.stringify(request) ? [request] : [short, request]
+}
+
+const capturesOf = ({ capture = {} }: Request): readonly string[] => Object.keys(capture)
+
+/** Sends the changes in their order, with their logins and the requests for their tokens. None can be taken back. */
+export async function replaySetup(
+  recording: Recording,
+  project: Project,
+  replayer: Replayer,
+  { changes, write }: Readonly<{ changes: readonly Exchange[]; write: Exchange }>,
+): Promise<ReplayedSetup> {
+  if (changes.length === 0) return { project, failed: [] }
+  const { requests, ids, variables, secrets } = draftSetup(recording, project, changes, write)
+  let steps = [...requests].map(([exchange, request]): Pending => ({ exchange, variants: variantsOf(request) }))
+  const failed: FailedStep[] = []
+  const missing = new Set<string>()
+
+  function leaveOut({ exchange, variants }: Pending, problem?: SetupProblem): void {
+    failed.push(problem === undefined ? { exchange } : { exchange, problem })
+    for (const name of capturesOf(variants[0]!)) missing.add(name)
   }
 
-  has(change: Exchange): boolean {
-    return this.#sent.has(change)
-  }
-
-  /** Sends the changes, with their logins and the requests for their tokens. Returns whether any has worked. */
-  async add(changes: readonly Exchange[]): Promise<boolean> {
-    if (changes.length === 0) return false
-    const { requests, ids, variables, secrets } = draftSetup(this.#recording, this.project, changes)
-    const steps = [...(this.project.setup?.steps ?? [])]
-    const drafted = new Set([...requests.values()].flatMap(({ capture = {} }) => Object.keys(capture)))
-    const isCaptured = (name: string): boolean => steps.some(({ capture = {} }) => name in capture)
-    let usefulLength = 0
-    for (const [exchange, request] of requests) {
-      const lacksValue = placeholdersIn(request).some((name) => drafted.has(name) && !isCaptured(name))
-      if (lacksValue || (this.has(exchange) && !isReading(exchange))) continue
-      this.#note(`trying ${describeExchange(exchange)} as setup`)
-      const step = await this.#findWorking(steps, [withEssentialHeaders(request), request], variables)
-      if (step === undefined) continue
-      steps.push(step)
-      if (!changes.includes(exchange)) continue
-      this.#sent.add(exchange)
-      usefulLength = steps.length
+  for (;;) {
+    const problem = await replayer.setUp(
+      steps.map(({ variants }) => variants[0]!),
+      variables,
+    )
+    if (problem === null) break
+    const step = steps[problem.index]!
+    if (step.variants.length > 1) {
+      steps = steps.with(problem.index, { ...step, variants: step.variants.slice(1) })
+      continue
     }
-    if (usefulLength === 0) return false
-    steps.length = usefulLength
-    const values = Object.fromEntries(Object.entries(ids).filter(([name]) => isCaptured(name)))
-    this.project = {
-      ...this.project,
-      values: { ...this.project.values, ...values },
-      setup: { steps, variables, secrets },
-    }
-    return true
+    leaveOut(step, problem)
+    steps = steps.filter((other) => {
+      const lacksValue = other !== step && placeholdersIn(other.variants.at(-1)).some((name) => missing.has(name))
+      if (lacksValue) leaveOut(other)
+      return other !== step && !lacksValue
+    })
   }
-
-  async #findWorking(
-    earlier: readonly Request[],
-    variants: readonly Request[],
-    variables: Readonly<Record<string, string>>,
-  ) {
-    for (const step of new Map(variants.map((variant) => [JSON.stringify(variant), variant])).values())
-      if (await this.#replayer.setUp([...earlier, step], variables)) return step
-    return undefined
+  const useful = steps.slice(0, steps.findLastIndex(({ exchange }) => changes.includes(exchange)) + 1)
+  const kept = useful.map(({ variants }) => variants[0]!)
+  const captured = new Set(kept.flatMap(capturesOf))
+  const values = {
+    ...project.values,
+    ...Object.fromEntries(Object.entries(ids).filter(([name]) => captured.has(name))),
   }
+  return { project: { ...project, values, setup: { steps: kept, variables, secrets } }, failed }
 }

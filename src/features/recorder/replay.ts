@@ -4,7 +4,9 @@ import type { Use } from '#schema/load/uses.ts'
 import { requestsOf } from '#schema/load/driver.ts'
 import type { TrialReply } from '#schema/load/trial.ts'
 import { areasOf } from '#schema/topology/layout.ts'
-import { EditNeeded } from '#util/errors.ts'
+import type { ResponseSummary } from '#schema/load/http-template.ts'
+import { databaseOf } from '#databases/registry.ts'
+import { serverOf } from '#compose/state/store-mounts.ts'
 import { pause, throwIfInterrupted } from '#util/wait.ts'
 import { type Definition, withKeys } from '#compose/load/definition.ts'
 import type { ComposeWorld } from '#compose/health.ts'
@@ -12,12 +14,14 @@ import { installWorkload, workloadOf } from '#compose/start/readiness.ts'
 import { counterReaderOf } from '#compose/search/counters.ts'
 import { entryOf, RequestSender } from '#compose/search/request-sender.ts'
 import { type MeasuredRequest, TrafficMeter } from '#compose/search/request-traffic.ts'
-import type { SetupResult } from '#compose/start/setup/run-setup.ts'
+import { SetupRequestFailed, type SetupResult } from '#compose/start/setup/run-setup.ts'
 import { finishSetup } from '#compose/start/startup.ts'
 import { browserOf } from '#compose/state/browser.ts'
 import { sendFirstRequest } from '#compose/state/collect.ts'
 import { runTrial } from '#compose/start/trial.ts'
 import type { Draft } from './draft.ts'
+import type { StoredData } from './proof.ts'
+import { listStoredData } from './stored-data.ts'
 
 /**
  * Measures the services that a request reaches. Resolves with null if the request fails, or `isPromising` ends the
@@ -32,11 +36,24 @@ export interface TrialOptions {
   readonly sharesLogin?: boolean
 }
 
+export interface SetupProblem {
+  /** The position of the step that has failed. */
+  readonly index: number
+  readonly problem: string
+  readonly response?: ResponseSummary | undefined
+}
+
 export interface Replayer {
   /** Whether the written keys can be searched in a database. Otherwise a workload needs a read. */
   readonly hasTables: boolean
-  /** Runs the steps that have not run yet, after those of the topology. Resolves with false if one fails. */
-  setUp(steps: Draft['setup'], variables: Draft['variables']): Promise<boolean>
+  /** Runs the steps that have not run yet, after those of the topology, until one fails. */
+  setUp(steps: Draft['setup'], variables: Draft['variables']): Promise<SetupProblem | null>
+  /** Makes the next IDs of all tables differ. Resolves with the stores in which that has failed. */
+  spreadCounters(): Promise<readonly string[]>
+  /** @param texts the texts to look for in the rows */
+  listData(texts: readonly string[]): Promise<StoredData>
+  /** Gives the app's workers time for their jobs. */
+  pause(ms: number): Promise<void>
   trial(draft: Draft, options?: TrialOptions): Promise<TrialReply>
   /**
    * Logs in again, writes an item, and returns those of the draft's pages that work and differ from the earlier ones.
@@ -59,6 +76,7 @@ export function createReplayer(
   options: ReadyOptions,
 ): Replayer {
   const area = areasOf(world.topology)[0]!
+  const { say: _say, ...quiet } = options
   let setup = statedSetup
   const { setup: statedSteps = [] } = stated.file.data as { readonly setup?: readonly unknown[] }
   const define = async (draft: Pick<Draft, 'setup' | 'variables'> & Partial<Draft>): Promise<Definition> => {
@@ -73,13 +91,27 @@ export function createReplayer(
     async setUp(steps, variables) {
       const definition = await define({ setup: steps, variables })
       try {
-        setup = await finishSetup(world, definition, { isNew: false, signal: options.signal })
-        return true
+        setup = await finishSetup(world, definition, { ...quiet, isNew: false })
+        return null
       } catch (error) {
-        if (error instanceof EditNeeded) return false
-        throw error
+        if (!(error instanceof SetupRequestFailed) || error.index < statedSteps.length) throw error
+        return { ...error.reply, index: error.index - statedSteps.length }
       }
     },
+    async spreadCounters() {
+      const { instances, dependencies = [] } = world.topology
+      const primaries = instances.filter(({ service }) =>
+        dependencies.some((store) => store.service === service && store.replicaOf === undefined),
+      )
+      const failures = primaries.map(async (store) => {
+        const server = serverOf(world, stated, store)
+        const spread = server && (await databaseOf(server.url.scheme).loadCounters?.())
+        return (await spread?.(server!).catch(() => [store.source])) ?? []
+      })
+      return (await Promise.all(failures)).flat()
+    },
+    listData: (texts) => listStoredData({ world, definition: stated, texts, signal: options.signal }),
+    pause: (ms) => pause(ms, options.signal),
     async trial(draft, { tablesWithinMs = 0, sharesLogin = true } = {}) {
       const workload = workloadOf(await define(draft), area, setup)
       for (let pauses = 0; ; pauses += 1) {

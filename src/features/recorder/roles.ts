@@ -103,6 +103,23 @@ export function findCompletions(recording: Recording, write: Exchange): readonly
   )
 }
 
+/**
+ * The changes of the item that may belong to each write: one of each kind, apart from its edits. A further request like
+ * the write has only saved the item again.
+ */
+export function findFurtherSteps(
+  recording: Recording,
+  write: Exchange,
+  ofItem: readonly Exchange[],
+): readonly Exchange[] {
+  const { exchanges, editMarker } = recording
+  const later = ofItem.filter(
+    (change) =>
+      exchanges.indexOf(change) > exchanges.indexOf(write) && change.method !== 'DELETE' && !sends(change, editMarker),
+  )
+  return distinct([write, ...later], actionOf).slice(1)
+}
+
 /** The recorded item's ID, with the name under which a request sent it, and its place in the response to the write. */
 export interface ItemId extends NamedValue {
   readonly source: ValueSource

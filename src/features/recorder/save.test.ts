@@ -31,6 +31,7 @@ async function saveIn(folder: string) {
     definition,
     { draft, reached: {}, tables: { direct: [], late: [] }, dropped: [] },
     new Map(),
+    'firedrill-setup.yaml',
   )
   return { folder, notes: notes.join('\n'), read: (name: string) => readFileSync(join(folder, name), 'utf8') }
 }

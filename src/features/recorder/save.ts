@@ -5,13 +5,14 @@ import { appendFile, readlink, realpath, writeFile } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { parseEnv } from 'node:util'
 import { Document, isMap, isNode, isScalar, parseDocument, visit } from 'yaml'
-import { formatList } from '#schema/values.ts'
+import { formatCount, formatList } from '#schema/values.ts'
 import { runProcess } from '#util/child-process.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { displayPath, tryReadFile } from '#util/files.ts'
 import { mapStrings, stringsIn } from '#util/json-strings.ts'
 import { isDistinctive } from '#util/secrets.ts'
 import type { Definition } from '#compose/load/definition.ts'
+import { methodKeys } from '#compose/load/http-workload.ts'
 import { addToTopology, checkComment, foundComment } from '#compose/search/edit-topology.ts'
 import type { Derived } from './derive.ts'
 import { cookiesSentBy, cookiesSetBy, type Recording } from './exchange.ts'
@@ -21,6 +22,7 @@ import { looksRandom } from './values.ts'
 const maxFlowLength = 80
 const recordedComment =
   '# "firedrill record" wrote this workload. After an edit, test it with "firedrill validate --workload".'
+const setupComment = '# "firedrill record" wrote these steps. Each drill lists the "gaps" under "Not tested".'
 /** The comments that firedrill writes above a workload, and inside it. */
 const ownHeadings = new Set([recordedComment, foundComment, ...checkComment.split('\n')])
 const ownRemark = /^ (This request )?reaches /
@@ -31,6 +33,14 @@ export function uploadNameOf(content: Buffer, extension: string): string {
   return `firedrill-upload-${hash}${/^\.\w{1,8}$/.test(extension) ? extension : ''}`
 }
 
+/** The file name of a visit's setup. It depends on the visit, so that the steps of an earlier one are kept. */
+export function setupNameOf({ exchanges }: Recording): string {
+  const visit = JSON.stringify(
+    exchanges.map(({ path, response }) => [path, response.headers.date, response.body.length]),
+  )
+  return `firedrill-setup-${createHash('sha256').update(visit).digest('hex').slice(0, 6)}.yaml`
+}
+
 /** Puts each short mapping or list on one line, and notes what each named request is for. */
 function formatKey(contents: object, reached: Derived['reached']): string {
   const document = new Document(contents, { aliasDuplicateObjects: false })
@@ -38,7 +48,7 @@ function formatKey(contents: object, reached: Derived['reached']): string {
     Collection(_key, node, ancestors) {
       // Use the one-line style only inside a request, and never for the request itself.
       const isInsideRequest = ancestors.some(
-        (parent) => isMap(parent) && ['get', 'post', 'put', 'patch'].some((method) => parent.has(method)),
+        (parent) => isMap(parent) && methodKeys.some((method) => parent.has(method)),
       )
       if (isInsideRequest && JSON.stringify(node).length <= maxFlowLength) node.flow = true
     },
@@ -169,15 +179,16 @@ async function saveVariables(
 }
 
 /**
- * Saves the workload in place of any existing one, and adds its steps to the setup.
+ * Saves the workload in place of any existing one, and adds a file with its steps to the setup.
  * @param uploads the contents of each file, by the temporary path that the draft uses
  * @returns the YAML, and a sentence about each other file that was changed
  * @throws EditNeeded if the topology cannot be edited
  */
 export async function saveWorkload(
   { file, settings }: Definition,
-  { draft, reached }: Derived,
+  { draft, reached, proof }: Derived,
   uploads: ReadonlyMap<string, Buffer>,
+  setupName: string,
 ): Promise<{ readonly yaml: string; readonly notes: readonly string[] }> {
   const notes: string[] = []
   const used = new Set(stringsIn([draft.setup, draft.workload]).map(({ text }) => text))
@@ -191,7 +202,17 @@ export async function saveWorkload(
   const [setup, workload] = mapStrings([draft.setup, draft.workload] as const, (text) =>
     uploads.has(text) ? `./${basename(text)}` : text,
   )
-  const steps = setup.length === 0 ? [] : [formatKey({ setup }, reached)]
+  const gaps = proof?.gaps ?? []
+  const steps: string[] = []
+  if (setup.length > 0 || gaps.length > 0) {
+    const path = join(dirname(file.path), setupName)
+    const contents = gaps.length > 0 ? { gaps, setup } : { setup }
+    await writeFile(path, `${setupComment}\n${formatKey(contents, reached)}\n`)
+    steps.push(formatKey({ setup: [{ include: setupName }] }, reached))
+    notes.push(
+      `${displayPath(path)} has the ${formatCount(setup.length, 'request')} of your other changes. Commit it with the topology.`,
+    )
+  }
   const requests = formatKey({ workload }, reached)
   await addToTopology(file, [...steps.map((yaml) => `\n${yaml}`), `\n${recordedComment}\n${requests}`], withoutWorkload)
   return { yaml: [...steps, requests].join('\n'), notes }

@@ -178,9 +178,11 @@ function lacksComparison({ state, cases, isAtRest }: Journal): boolean {
 export function gapsOf(...drills: readonly Journal[]): readonly string[] {
   const journals = drills.flatMap(caseJournals).filter((journal) => !hasNoMeasurements(journal) && !journal.isAtRest)
   const stopped = drills.filter(({ isAtRest, cases }) => isAtRest && cases !== undefined).map(describeUnmeasured)
-  if (journals.length === 0) return distinct(stopped)
+  const ofSetup = drills.flatMap(({ stack }) => stack.setupGaps ?? [])
+  if (journals.length === 0) return distinct([...stopped, ...ofSetup])
   return distinct([
     ...stopped,
+    ...ofSetup,
     ...journals.flatMap(({ stack }) => stack.unbuiltImages ?? []),
     ...missingWrite(journals),
     ...unusedServices(journals[0]!, unexercisedIn(journals)),

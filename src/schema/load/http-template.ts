@@ -103,7 +103,7 @@ export const readShape = {
 }
 
 export const httpTemplate = z.object({
-  method: z.enum(['GET', 'POST', 'PUT', 'PATCH']),
+  method: z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']),
   url: z.string(),
   ...requestShape,
   ...writeShape,

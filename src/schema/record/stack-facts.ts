@@ -44,6 +44,8 @@ export const stackFacts = z.object({
   notCovered: z.array(z.string()).readonly(),
   /** One sentence for each image that ran instead of its source. */
   unbuiltImages: z.array(z.string()).readonly().optional(),
+  /** One sentence for each part of a recorded visit that the world lacks. */
+  setupGaps: z.array(z.string()).readonly().optional(),
   /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */
   capacity: capacity.optional(),
 })

@@ -51,6 +51,7 @@ const workloadFacts = [
   'workloadHosts',
   'possibleWorkers',
   'unbuiltImages',
+  'setupGaps',
 ]
 /** The keys that are not compared. `swarm` follows from `hosts`, and the others affect only drills. */
 const uncompared = ['defaults', 'accept', 'providers', 'swarm', ...workloadFacts]

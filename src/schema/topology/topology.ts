@@ -47,6 +47,8 @@ export type Topology = Layout &
     providers?: Readonly<Record<string, string>> | undefined
     /** One sentence for each image that runs instead of its source. */
     unbuiltImages?: readonly string[] | undefined
+    /** One sentence for each part of a recorded visit that the world lacks. */
+    setupGaps?: readonly string[] | undefined
     /** The containers that may be workers. Only the traffic of a running world shows whether they are. */
     possibleWorkers?: readonly string[] | undefined
     /** The services that receive the writes of an HTTP workload. */

@@ -2,10 +2,11 @@
 import { hash } from 'node:crypto'
 import type { ReadyOptions } from '#world/deployment.ts'
 import { type HttpTemplate, placeholder, splitUrl } from '#schema/load/http-template.ts'
-import { setupReply, type SetupRequest, type SetupResponse } from '#schema/load/setup.ts'
+import { type SetupReply, setupReply, type SetupRequest, type SetupResponse } from '#schema/load/setup.ts'
 import type { ContainerFacts } from '#schema/topology/service.ts'
 import { EditNeeded, messageOf } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
+import { mapStrings } from '#util/json-strings.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { retryUntilSuccess, throwIfInterrupted, untilInterrupted, waitUntil } from '#util/wait.ts'
 import type { Definition } from '../../load/definition.ts'
@@ -41,6 +42,21 @@ const minSecretLength = 6
 const shellWord = /^[\w@%+=:,./-]+$/
 
 type Output = readonly [stdout: string, stderr: string]
+
+type FailedReply = Extract<SetupReply, { problem: string }>
+
+export class SetupRequestFailed extends EditNeeded {
+  /** The request's position in `setup`. */
+  readonly index: number
+  /** It has no secrets. */
+  readonly reply: FailedReply
+
+  constructor(message: string, index: number, reply: FailedReply) {
+    super(message)
+    this.index = index
+    this.reply = reply
+  }
+}
 
 export interface SetupResult {
   /** The captured values, by placeholder. */
@@ -183,7 +199,8 @@ class Setup {
     if ('problem' in reply) {
       const lines = [this.#locate(index, `the request failed: ${reply.problem}. Correct it, and try again.`)]
       if (reply.response !== undefined) lines.push(formatResponse(reply.response))
-      throw new EditNeeded(redactMarked(world.redact(lines.join('\n')), new Set()))
+      const redact = (text: string): string => redactMarked(world.redact(text), new Set())
+      throw new SetupRequestFailed(redact(lines.join('\n')), index, mapStrings(reply, redact))
     }
     say?.(`sent setup[${index}]`)
     this.#result.hasRun = true

@@ -1,5 +1,5 @@
 // Takes a manifest of everything that a database server has stored, and compares two of them.
-import type { Definition, ListedServer } from '#databases/contents.ts'
+import type { Contents, Definition, ListedServer } from '#databases/contents.ts'
 import { databaseOf, requireScheme } from '#databases/registry.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
 import type { ChangedDefinition, ComparedStore } from '#schema/record/manifests.ts'
@@ -23,16 +23,15 @@ export function canListStore(url: string): boolean {
 
 /**
  * @param url only its user, password, port and database matter, because the server's own programs run in its container
- * @param scratch a folder that must exist for as long as the manifest is compared
  * @throws EnvironmentError if the server cannot be listed completely
  */
-export async function takeStoreManifest(
+export async function listStore(
   world: ComposeWorld,
   server: Target,
   url: string,
-  scratch: string,
+  contents: Contents,
   signal: AbortSignal,
-): Promise<StoreManifest> {
+): Promise<void> {
   const stream: ListedServer['stream'] = async ({ argv, variables }, onLine) => {
     const { exitCode, stderr } = await world.execStreaming(server, argv, {
       variables: Object.entries(variables).map((pair) => pair.join('=')),
@@ -44,16 +43,27 @@ export async function takeStoreManifest(
     throw new EnvironmentError(lastLines(stderr, 3) || `${argv[0]} is missing, or failed with exit code ${exitCode}`)
   }
   const parsed = parseDatabaseUrl(url)
-  const manifest = new StoreManifest(scratch)
   const listContents = await databaseOf(parsed.scheme).loadContents?.()
   if (listContents === undefined) throw new EnvironmentError(`firedrill cannot list the data of ${server.service}`)
   try {
-    await listContents({ url: parsed, stream }, manifest)
+    await listContents({ url: parsed, stream }, contents)
   } catch (error) {
     throwIfInterrupted(signal)
     const reason = world.redact(messageOf(error)).replaceAll(/\s+/g, ' ').trim()
     throw new EnvironmentError(`cannot list the data of ${server.service}: ${reason}`, { cause: error })
   }
+}
+
+/** Like `listStore`. @param scratch a folder that must exist for as long as the manifest is compared */
+export async function takeStoreManifest(
+  world: ComposeWorld,
+  server: Target,
+  url: string,
+  scratch: string,
+  signal: AbortSignal,
+): Promise<StoreManifest> {
+  const manifest = new StoreManifest(scratch)
+  await listStore(world, server, url, manifest, signal)
   return manifest
 }
 

@@ -31,6 +31,7 @@ export function mapGaps(whole: Journal): readonly string[] {
     .map(({ caller, callee }) => `the link from ${caller} to ${callee}`)
   const gaps = [
     ...(stack.unbuiltImages ?? []),
+    ...(stack.setupGaps ?? []),
     ...missingWrite([whole]),
     ...unusedServices(whole, [...services, ...links]),
   ]
