@@ -328,7 +328,7 @@ class Derivation {
     return proven
   }
 
-  /** The visit's other pages by their paths in the workload, those of the item and of the setup first. */
+  /** The visit's other pages by their paths in the workload, those of the item and of the setup first, and other files last. */
   #listPages(proven: Choices): ReadonlyMap<string, Exchange> {
     const { read, reads = {}, requests = {} } = proven
     const used = [read ?? [], Object.values(reads).map(({ exchange }) => exchange), Object.values(requests)].flat()
@@ -342,9 +342,9 @@ class Derivation {
       const isUsed = used.some((other) => other.path === page.path)
       // A page must not change the login: if that failed, the whole load would fail too.
       const needsMore = path.includes('$') || !isDeepStrictEqual(draft.workload['login'], login)
-      return isStatic || isUsed || needsMore ? [] : [{ path, page, isOfData }]
+      return isUsed || needsMore ? [] : [{ path, page, rank: Number(isStatic) - Number(isOfData) }]
     })
-    const sorted = pages.toSorted((left, right) => Number(right.isOfData) - Number(left.isOfData))
+    const sorted = pages.toSorted((left, right) => left.rank - right.rank)
     return new Map(sorted.slice(0, 2 * limits.compared).map(({ path, page }) => [path, page]))
   }
 

@@ -50,7 +50,8 @@ function formatKey(contents: object, reached: Derived['reached']): string {
       const isInsideRequest = ancestors.some(
         (parent) => isMap(parent) && methodKeys.some((method) => parent.has(method)),
       )
-      if (isInsideRequest && JSON.stringify(node).length <= maxFlowLength) node.flow = true
+      const json = JSON.stringify(node)
+      if (isInsideRequest && json.length <= maxFlowLength && !json.includes(String.raw`\n`)) node.flow = true
     },
   })
   const requests = document.getIn(['workload', 'requests'])
