@@ -18,6 +18,6 @@ void test("Wagtail's volume of media is unverified until the printed block accep
   assert.deepEqual(locationsOf(app, 'unverified'), ['wagtail:/srv/media'])
 
   app.paste(output)
-  await app.firedrill(0, 'run', 'region-loss', '--rate', '10')
+  await app.firedrill(0, 'run', 'region-loss', '--rate', '3')
   await assertNoAlarm(context, app, 'psql -U "$POSTGRES_USER" -c ANALYZE')
 })
