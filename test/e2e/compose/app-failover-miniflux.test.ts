@@ -49,8 +49,11 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   assert.match(recorded, /Blocked a request to real\.invalid.*stores its key in categories/s)
   const topology = app.read('firedrill.yaml')
   assert.match(topology, /# The services that the app uses.*password: '\$\{ADMIN_PASSWORD\}'.*category\/save/s)
-  assert.match(topology, /keys\/save.*workload:.*pages:.*\/history/s)
-  assert.doesNotMatch(topology, /not-a-real|[\w-]{40}/)
+  assert.match(recorded, /Every new world repeats your visit/)
+  const [, included = ''] = /include: (\S+?\.yaml)/.exec(topology) ?? []
+  assert.match(app.read(included), /keys\/save/)
+  assert.match(topology, /workload:.*pages:.*\/history/s)
+  assert.doesNotMatch(topology + app.read(included), /not-a-real|[\w-]{40}/)
   await app.firedrill(1, 'run', '--case', 'new-address')
   assert.equal(app.latestCases()[0]?.advice?.[0]?.library, 'lib/pq')
   await app.assertLost(1)
