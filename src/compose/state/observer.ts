@@ -67,10 +67,14 @@ export function mayLeaveStateBehind(topology: ComposeTopology, runbook: Runbook)
   })
 }
 
-/** Counts the completed steps that may have moved the app to other containers. */
-function countChanges({ steps }: DrillRecord): number {
+/**
+ * Counts the completed steps that may have moved the app to other containers. A background fault is none. It often stops
+ * the backup job, and a comparison before the loss would then add to the RPO.
+ */
+function countChanges({ steps, faults }: DrillRecord): number {
   const taken = steps.filter(({ skipped, failed }) => skipped === undefined && failed === null)
-  return taken.filter(({ kind }) => !['hold', 'wait-for', 'heal', 'note'].includes(kind)).length
+  const changes = taken.filter(({ kind }) => !['hold', 'wait-for', 'heal', 'note'].includes(kind))
+  return changes.length - faults.filter(({ background }) => background).length
 }
 
 class StateObservation implements Observation, StateComparer {
