@@ -96,7 +96,9 @@ for (const [name, { url, service, list }] of Object.entries(databases)) {
       ...service,
       environment: { ...('environment' in service && service.environment), DB_PASSWORD: 'hunter2' },
     }
-    const topology = { dependencies: { db: { url } }, workload, accept: { tables: ['Cache'] } }
+    // The image of Redis has a volume that this server does not use.
+    const accept = { tables: ['Cache'], parts: name === 'Redis' ? ['db:/var/lib/firedrill/redis'] : [] }
+    const topology = { dependencies: { db: { url } }, workload, accept }
     const { journal, acked, query } = await drill(context, ['lag.yaml'], { app, db }, topology, files)
 
     const keysOf = (writes: readonly Operation[]) => new Set(writes.map(({ key }) => key))
