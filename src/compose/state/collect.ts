@@ -1,5 +1,5 @@
-// Collects the pages, images and downloads that the workload's user reaches. A link may act on a GET request, so a page
-// counts only if it still works after the whole crawl, and the record lists whatever the crawl has made vanish.
+// Collects the workload's stated pages, or else crawls for those that its user reaches. A link may act on a GET request,
+// so a page counts only if it still works after all others, and the record lists whatever a crawl has made vanish.
 import { isSpoiled } from '#judge/measure/pages/compare.ts'
 import type { BrowsedResponse } from '#schema/load/browse.ts'
 import type { WrittenKey } from '#schema/load/driver.ts'
@@ -20,10 +20,11 @@ export interface CollectedPage {
   readonly before: readonly PageFacts[]
 }
 
+/** The limits of a crawl. Stated pages have none. */
 export interface Budget {
   readonly pages: number
   readonly withinMs: number
-  /** If set, no link is followed. */
+  /** If set, no link is followed even if the workload has no `pages`. */
   readonly onlyStated?: boolean | undefined
 }
 
@@ -40,7 +41,16 @@ interface CrawledPage {
   readonly visits: Visit[]
 }
 
+interface FirstVisits {
+  readonly pages: readonly CrawledPage[]
+  /** The addresses that have failed, or that are no pages of their own. */
+  readonly others: readonly CrawledPage[]
+  readonly isCutShort: boolean
+}
+
 const maxPerShape = 3
+/** Matches a stated path that shows another page for each written item. */
+const itemPlaceholder = /\{(key|id|update)\}/
 const maxPathLength = 1000
 const deniedStatuses = new Set([401, 403])
 /** Matches the words of pages that describe the servers or call third parties. */
@@ -51,6 +61,9 @@ const signedLink = /[?&][^=&]*(nonce|token|[cx]srf|sesskey|signature|expires)[^=
 
 const isSuccessful = ({ response, isAccepted }: Visit, { path }: Address): boolean =>
   response !== undefined && (path === undefined ? isAccepted : response.status < 300)
+
+/** A collection stops at the app's rate limit, because further requests would use up the quota that the load needs. */
+const isRateLimited = ({ response }: Visit): boolean => response?.status === tooManyRequests
 
 /**
  * The parent paths of a URL. An API often serves a collection at the path of its write, and the collection's owner
@@ -90,9 +103,31 @@ export async function sendFirstRequest({
   return first.isAccepted || !first.hasLogin ? first : attempt('new')
 }
 
-/** Writes once, and then visits the workload's other requests and pages, and all that their responses lead to. */
-async function crawl(site: Site, crawler: Crawler, budget: Budget) {
-  const { browse, requests, ignored } = site
+const isIgnored = ({ ignored }: Site, name: string): boolean => ignored.some((pattern) => pattern.test(name))
+
+function otherRequestsOf(site: Site, written: WrittenKey): readonly Address[] {
+  const requests = site.requests.filter((request) => request !== 'write' && !isIgnored(site, request))
+  return requests.map((request) => ({ request, written }))
+}
+
+/** Writes once, and then visits the workload's other requests and the given paths. */
+async function visitStated(site: Site, paths: readonly string[]): Promise<FirstVisits> {
+  const { written } = await sendFirstRequest(site)
+  const stated = paths.map((path) => ({ request: site.requests[0]!, written, path }))
+  const pages: CrawledPage[] = []
+  const others: CrawledPage[] = []
+  for (const address of [...otherRequestsOf(site, written), ...stated]) {
+    const visit = await visitLoggedIn(site, address)
+    if (isRateLimited(visit)) return { pages, others, isCutShort: true }
+    const list = isSuccessful(visit, address) ? pages : others
+    list.push({ address, visits: [visit] })
+  }
+  return { pages, others, isCutShort: false }
+}
+
+/** Writes once, and then visits the workload's other requests, and all that their responses lead to. */
+async function crawl(site: Site, crawler: Crawler, budget: Budget): Promise<FirstVisits> {
+  const { browse, requests } = site
   const pages: CrawledPage[] = []
   const others: CrawledPage[] = []
   /** For each path, the address of the response that first linked to it, whose origin and headers it takes. */
@@ -106,9 +141,7 @@ async function crawl(site: Site, crawler: Crawler, budget: Budget) {
   const { written, responses } = await sendFirstRequest(site)
   addLinks({ request: requests[0]!, written }, responses, ['/', ...responses.flatMap(parentsOf)])
   function* addresses(): Generator<Address> {
-    for (const request of requests)
-      if (request !== 'write' && !ignored.some((pattern) => pattern.test(request))) yield { request, written }
-    for (const path of site.pages) yield { request: requests[0]!, written, path }
+    yield* otherRequestsOf(site, written)
     for (const path of crawler.paths()) {
       crawler.countVisit(path)
       yield { ...sources.get(path)!, path }
@@ -121,8 +154,7 @@ async function crawl(site: Site, crawler: Crawler, budget: Budget) {
     if (pages.length === budget.pages) break
     if (!isOfWorkload && performance.now() > deadlineMs) return { pages, others, isCutShort: true }
     const visit = await visitLoggedIn(site, address)
-    // Stop at the app's rate limit, because further requests would use up the quota that the load needs.
-    if (visit.response?.status === tooManyRequests) return { pages, others, isCutShort: true }
+    if (isRateLimited(visit)) return { pages, others, isCutShort: true }
     const isDetour = !isOfWorkload && leadsElsewhere(visit)
     // The link may have been a logout. Its target is visited as a page of its own, so the link is never used again.
     if (isDetour) await browse(address, { login: 'new', keepsLogin: true })
@@ -143,11 +175,14 @@ export const isComparable = (path: string): boolean =>
 
 /** @param tried the paths that an earlier crawl has requested */
 export async function collectPages(site: Site, tried: readonly string[], budget: Budget): Promise<Collection> {
-  const isOpen = (path: string): boolean => !tried.includes(path) && !site.ignored.some((pattern) => pattern.test(path))
-  const isWanted = (path: string): boolean =>
-    !budget.onlyStated && isOpen(path) && isComparable(path) && !site.pages.includes(path)
+  const isOpen = (path: string): boolean =>
+    (!tried.includes(path) || itemPlaceholder.test(path)) && !isIgnored(site, path)
+  const followsLinks = site.pages.length === 0 && !budget.onlyStated
+  const isWanted = (path: string): boolean => isOpen(path) && isComparable(path)
   const crawler = new Crawler({ isWanted, maxPerShape, hosts: [] })
-  const { pages, others, isCutShort } = await crawl({ ...site, pages: site.pages.filter(isOpen) }, crawler, budget)
+  const { pages, others, isCutShort } = await (followsLinks
+    ? crawl(site, crawler, budget)
+    : visitStated(site, site.pages.filter(isOpen)))
 
   // The second response shows what the crawl has changed, and the third what a write changes.
   for await (const [page, visit] of visitAll(pages, site, 'current')) page.visits.push(visit)
@@ -157,7 +192,7 @@ export async function collectPages(site: Site, tried: readonly string[], budget:
   const linksIn = (round: number): ReadonlySet<string> =>
     new Set(pages.flatMap(({ visits }) => visits[round]!.responses.flatMap((response) => crawler.linksOf(response))))
   // A later crawl runs under load, whose new rows displace links too.
-  const unlinked = tried.length === 0 ? linksIn(0).difference(linksIn(1)) : new Set()
+  const unlinked = followsLinks && tried.length === 0 ? linksIn(0).difference(linksIn(1)) : new Set()
   const kept: CollectedPage[] = []
   const dropped: DroppedPage[] = []
   for (const page of [...pages, ...others.filter(({ address }) => unlinked.has(address.path))]) {

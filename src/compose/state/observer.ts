@@ -35,7 +35,7 @@ import {
 } from './inventory.ts'
 import { type RevisitedPage, revisitPages } from './revisit.ts'
 
-/** The limits on collecting pages. After a move, only the pages of one further write are added. */
+/** The limits on crawling. After a move, only the pages of one further write are added. */
 const budgets = { first: { pages: 80, withinMs: 60_000 }, later: { pages: 8, withinMs: 10_000 } }
 /**
  * The period of recent operations that shows whether the app is serving. If it is not, no step waits for a comparison.

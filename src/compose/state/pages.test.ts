@@ -51,10 +51,17 @@ function createApp(pages: Record<string, string | null>, stated: readonly string
   })
 }
 
-test('a stated page is compared although nothing links to it, unless it is accepted', async () => {
-  const app = createApp({ '/api/write': '{}', '/files/{id}': null, '/ignored': article }, ['/files/{id}', '/ignored'])
+test('all stated pages are compared unless they are accepted, and no link is followed', async () => {
+  const stated = ['/files/{id}', ...Array.from({ length: 50 }, (_, index) => `/articles/${index}`)]
+  const pages = Object.fromEntries(
+    [...stated, '/', '/linked', '/ignored'].map((path) => [path, html(links('/linked'))]),
+  )
+  const app = createApp({ ...pages, '/api/write': '{}', '/files/{id}': null }, [...stated, '/ignored'])
   const collection = await app.collect()
-  assert.deepEqual(pathsOf(collection), ['/files/{id}', '/api/write'])
+  assert.deepEqual(pathsOf(collection), stated)
+  assert.deepEqual(new Set(app.requested), new Set(['/api/write', ...stated]))
+  assert.deepEqual(await app.revisit(collection), [])
+  assert.deepEqual(pathsOf(await app.collect(collection.tried)), ['/files/{id}'], 'a later write has pages of its own')
   delete app.pages['/files/{id}']
   assert.deepEqual(await app.revisit(collection), ['/files/{id} status'])
 })
