@@ -62,6 +62,8 @@ for (const [change, message] of [
   [{ update: { put: 'http://app/{key}' } }, /stores \{update\} in the item/],
   [{ update: { post: 'http://app/', body: '{update}' } }, /stores \{update\} in the item/],
   [{ read: [{ ...read, within: '5s' }, read] }, /the last request/],
+  [{ login: { put: 'http://app/', body: { file: 'ca.pem', unique: true } } }, /this request has no key/],
+  [{ write: { ...write, multipart: { log: { filename: 'a', text: 'b', unique: true } } } }, /Put \{key\} in a text/],
   [{ ca: 'absent.pem' }, /not a readable PEM/],
 ] as const)
   test(`refuses ${JSON.stringify(change)}`, async (context) => {

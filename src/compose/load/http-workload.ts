@@ -235,6 +235,10 @@ function requireDefined(file: SourceFile, path: Path, sent: unknown, known: Read
       )
 }
 
+function hasUniqueFile({ multipart = {}, body }: Request): boolean {
+  return [...Object.values(multipart).flat(), body].some((part) => typeof part === 'object' && part.unique === true)
+}
+
 /** @param known the placeholders that the request may use. Its own are added. */
 export function toTemplate(
   { file, requireHost }: TemplateContext,
@@ -251,6 +255,8 @@ export function toTemplate(
   requireHost(origin.replaceAll(/^.*[/@]|:\d*$/g, ''), [...path, key])
   // Check placeholders only in the path and the headers, because braces in a body or a query may be GraphQL.
   requireDefined(file, path, [url.split('?')[0], step.headers], known)
+  if (hasUniqueFile(step) && !known.has('key'))
+    reject(file, path, '"unique" adds {key} to the file, but this request has no key. Remove "unique".')
   for (const captured of Object.keys(step.capture ?? {})) {
     if (!captureName.safeParse(captured).success)
       reject(

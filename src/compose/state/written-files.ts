@@ -33,7 +33,7 @@ export function listTemplates({ clients, setupRequests }: Definition): readonly 
   return [...Object.values(clients).flatMap(({ driver }) => templatesOf(driver)), ...setupRequests.values()]
 }
 
-/** Whether a file has a written key in its path or its contents, or equals an uploaded file. */
+/** Whether a file has a written key in its path or its contents, as a `unique` upload has, or equals an uploaded file. */
 export function holdsSentData({ files, listedMs }: Listing, path: string, sent: SentData): boolean {
   const { keys = 0, digest = '', modifiedMs } = files.get(path)!
   if (keys > 1) return true

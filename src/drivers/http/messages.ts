@@ -16,6 +16,7 @@ import { mapStrings } from '#util/json-strings.ts'
 import { parseJson } from '#util/parse-json.ts'
 import type { HttpRequest, HttpResponse } from '../attempt.ts'
 import type { Cookies } from './cookies.ts'
+import { withKey } from './unique-file.ts'
 
 /** The state of a login or an operation. */
 export interface Scope {
@@ -49,15 +50,22 @@ function listFields<Value>(fields: Readonly<Record<string, Value | Value[]>>): [
   )
 }
 
+/** An update gets other contents than the write of its item. @param file the contents, as base64 */
+function contentsOf(file: string, unique: boolean | undefined, { values }: Scope): Buffer {
+  const contents = Buffer.from(file, 'base64')
+  const key = values.get('update') ?? values.get('key')
+  return unique && key !== undefined ? withKey(contents, key) : contents
+}
+
 /** Follows RFC 7578. `FormData` cannot be serialized synchronously. */
-function encodeMultipart(fields: readonly (readonly [string, string | Upload])[]): Body {
+function encodeMultipart(fields: readonly (readonly [string, string | Upload])[], scope: Scope): Body {
   const boundary = randomUUID()
   const quote = (name: string): string => `"${name.replaceAll(/["\r\n]/g, (unit) => encodeURIComponent(unit))}"`
   const parts = fields.flatMap(([name, value]) => {
     const start = `--${boundary}\r\nContent-Disposition: form-data; name=${quote(name)}`
     if (typeof value === 'string') return [`${start}\r\n\r\n${value}\r\n`]
-    const { filename, type = 'application/octet-stream', file, text = '' } = value
-    const content = file === undefined ? text : Buffer.from(file, 'base64')
+    const { filename, type = 'application/octet-stream', file, unique, text = '' } = value
+    const content = file === undefined ? text : contentsOf(file, unique, scope)
     return [`${start}; filename=${quote(filename)}\r\nContent-Type: ${type}\r\n\r\n`, content, '\r\n']
   })
   const content = Buffer.concat([...parts, `--${boundary}--\r\n`].map((part) => Buffer.from(part)))
@@ -71,8 +79,9 @@ function renderBody({ json, ...template }: HttpTemplate, scope: Scope): Body | u
   }
   const { form, multipart, body } = mapStrings(template, (text) => fill(text, scope))
   if (form !== undefined) return { type: formType, content: new URLSearchParams(listFields(form)).toString() }
-  if (multipart !== undefined) return encodeMultipart(listFields(multipart))
-  if (typeof body === 'object') return { type: 'application/octet-stream', content: Buffer.from(body.file, 'base64') }
+  if (multipart !== undefined) return encodeMultipart(listFields(multipart), scope)
+  if (typeof body === 'object')
+    return { type: 'application/octet-stream', content: contentsOf(body.file, body.unique, scope) }
   return body === undefined ? undefined : { type: formType, content: body }
 }
 

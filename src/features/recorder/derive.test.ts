@@ -1,10 +1,11 @@
 import '#cli/register.ts'
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { selectValue } from '#util/html.ts'
 import {
   type App,
+  type AppRequest,
   type Browser,
   editMarker,
   formApp,
@@ -79,7 +80,53 @@ test('an upload keeps its bytes, and has the key in its name', async (context) =
   const photo = new File([new Uint8Array([0xff, 0xd8, 0, 0x80])], `${marker}.jpg`, { type: 'image/jpeg' })
   const { workload } = await record(context, formApp(), saveNote({ photo }))
   const upload = { filename: '{key}.jpg', type: 'image/jpeg', file: './upload' }
-  assert.partialDeepStrictEqual(workload['write'], { multipart: { photo: upload } })
+  assert.deepEqual((workload['write'] as { multipart: { photo: object } }).multipart.photo, upload)
+})
+
+const gif = Buffer.from('GIF89a\xff;', 'latin1')
+
+/** Stores the title of each upload that it accepts. */
+function uploadApp(accepts: (request: AppRequest, earlier: readonly AppRequest[]) => boolean): App {
+  return () => {
+    const uploads: AppRequest[] = []
+    return (request) => {
+      if (request.route.startsWith('GET'))
+        return uploads.some(({ route }) => route.includes(request.route.slice(4))) ? [200, request.route] : [404]
+      return accepts(request, uploads) ? [201, { count: uploads.push(request) }] : [422]
+    }
+  }
+}
+
+async function recordUpload(context: TestContext, app: App, query: string, init: RequestInit) {
+  const { workload } = await record(context, app, async (browser) => {
+    await browser(`/files/${marker}${query}`, { method: 'POST', ...init })
+    await browser(`/files/${marker}`)
+  })
+  return workload['write'] as { body?: unknown; multipart?: object }
+}
+
+test('each file of the write gets contents of its own, unless that would break its format', async (context) => {
+  const body = new FormData()
+  const files = { 'a.gif': gif, 'a.txt': 'log', 'a.svg': '<svg/>', 'a.csv': 'a,b', 'a.json': '{}', 'b.txt': marker }
+  for (const [name, content] of Object.entries(files)) body.set(name, new File([content], name))
+  const app = uploadApp(() => true)
+  assert.partialDeepStrictEqual((await recordUpload(context, app, '', { body })).multipart, {
+    'a.gif': { file: './upload', unique: true },
+    'a.txt': { text: 'log\n{key}\n' },
+    'a.svg': { text: '<svg/>\n<!-- {key} -->\n' },
+    'a.csv': { text: 'a,b' },
+    'a.json': { text: '{}' },
+    'b.txt': { text: '{key}' },
+  })
+  const raw = { body: 'a log', headers: { 'content-type': 'application/octet-stream' } }
+  assert.equal((await recordUpload(context, app, '?name=a.txt', raw)).body, 'a log\n{key}\n')
+})
+
+test('a picture is unique if the app refuses duplicates, and unchanged if it verifies the size', async (context) => {
+  const refusing = uploadApp(({ body }, earlier) => earlier.every((other) => !other.body.equals(body)))
+  assert.deepEqual((await recordUpload(context, refusing, '', { body: gif })).body, { file: './upload', unique: true })
+  const verifying = uploadApp(({ body, route }) => route.endsWith(`size=${body.length}`))
+  assert.deepEqual((await recordUpload(context, verifying, '?size=8', { body: gif })).body, { file: './upload' })
 })
 
 test('a write that changes one item is refused', async (context) => {

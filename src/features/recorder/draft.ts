@@ -39,6 +39,7 @@ import {
   looksRandom,
   placeholderNameOf,
 } from './values.ts'
+import { variesSafely } from './unique-uploads.ts'
 
 export interface Choices {
   readonly write: Exchange
@@ -267,6 +268,8 @@ class Drafter {
       variable: (name, value) => this.#variable(name, value),
       scriptCookies: () => this.#scriptCookies(use),
       storeUpload: this.#project.storeUpload,
+      mayVary: (file) =>
+        use.sequence === 'write' && (this.#omits('exact-files') || variesSafely(file, this.#recording)),
     })
   }
 

@@ -1,6 +1,7 @@
 // Translates one recorded request into a template. The draft decides what replaces each of its values.
 import { isUtf8 } from 'node:buffer'
 import { extname } from 'node:path'
+import { hasCommentFormat, withKey } from '#drivers/http/unique-file.ts'
 import { placeholder, type ValueSource } from '#schema/load/http-template.ts'
 import { escapeDollars } from '#util/json-strings.ts'
 import { parseJson } from '#util/parse-json.ts'
@@ -14,9 +15,10 @@ import {
   redirectOf,
   urlPartsOf,
 } from './exchange.ts'
+import { acceptsKey, isFileBody } from './unique-uploads.ts'
 import { escapePattern, isToken, looksRandom } from './values.ts'
 
-/** The parts of a browser's requests that most apps do not need. */
+/** The parts of a browser's requests that most apps do not need. `exact-files` is the size and checksum of an upload. */
 export const omissions = [
   'empty',
   'prefilled',
@@ -27,6 +29,7 @@ export const omissions = [
   'origin',
   'login-page',
   'host',
+  'exact-files',
 ] as const
 export type Omission = (typeof omissions)[number]
 
@@ -52,6 +55,8 @@ export interface Rules {
   /** The value of the Cookie header. */
   scriptCookies(): string
   storeUpload(content: Buffer, extension: string): string
+  /** Whether an uploaded file may get contents of its own in each write. */
+  mayVary(content: Buffer): boolean
 }
 
 /** A load client sets these headers itself, or they only concern a browser's cache and policies. */
@@ -161,10 +166,14 @@ export class Translator {
     const type = headers['content-type']
     if (fields !== undefined) return { [type!.includes('multipart') ? 'multipart' : 'form']: this.#fields() }
     if (body.length === 0) return {}
-    if (!isUtf8(body)) return { type, body: { file: this.#rules.storeUpload(body, '.bin') } }
+    const file = { filename: this.#exchange.path, type: type ?? '', content: body }
+    if (!isUtf8(body) || (hasCommentFormat(body) && !hasMarker(String(body), this.#rules.markers)))
+      return { type, body: this.#storedFile(file, '.bin') }
     const text = body.toString()
-    if (!/^\s*[[{]/.test(text) || parseJson(text) === null)
-      return { type, body: this.#rules.text({ name: '', value: text, place: 'segment' }) }
+    if (!/^\s*[[{]/.test(text) || parseJson(text) === null) {
+      const template = this.#rules.text({ name: '', value: text, place: 'segment' })
+      return { type, body: template && isFileBody(this.#exchange) ? this.#inlineFile(file, template) : template }
+    }
     const json = parseJson(text, (name, item, context) => this.#member(name, item, context?.source)) ?? {}
     const serialized = JSON.stringify(json)
     const withNumbers = serialized.replaceAll(/"\\u0001([^"]*)"/g, '$1')
@@ -198,14 +207,29 @@ export class Translator {
     )
   }
 
-  #upload({ filename, type, content }: RecordedFile): object | undefined {
+  #upload(file: RecordedFile): object | undefined {
+    const { filename, type, content } = file
     if (filename === '' && this.#rules.omits('empty')) return undefined
     const named = { filename: literal(filename, this.#rules.markers), type }
     const text = content.toString()
-    const isInline = isUtf8(content) && (text.length <= maxInlineLength || hasMarker(text, this.#rules.markers))
+    const isShortText = text.length <= maxInlineLength && !hasCommentFormat(content)
+    const isInline = isUtf8(content) && (isShortText || hasMarker(text, this.#rules.markers))
     return isInline
-      ? { ...named, text: literal(text, this.#rules.markers) }
-      : { ...named, file: this.#rules.storeUpload(content, extname(filename)) }
+      ? { ...named, text: this.#inlineFile(file, literal(text, this.#rules.markers)) }
+      : { ...named, ...this.#storedFile(file, extname(filename)) }
+  }
+
+  #getsKey(file: RecordedFile): boolean {
+    return acceptsKey(file) && this.#rules.mayVary(file.content)
+  }
+
+  #inlineFile(file: RecordedFile, template: string): string {
+    if (template.includes('{key}') || !this.#getsKey(file)) return template
+    return withKey(Buffer.from(template), '{key}').toString()
+  }
+
+  #storedFile(file: RecordedFile, extension: string): object {
+    return { file: this.#rules.storeUpload(file.content, extension), unique: this.#getsKey(file) || undefined }
   }
 }
 

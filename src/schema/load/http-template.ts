@@ -45,14 +45,20 @@ export type ValueSource = z.infer<typeof valueSource>
 
 /** A load client cannot read this machine's files, so its templates have the contents instead, as base64. */
 const file = z.string().describe('The path of a file to send, relative to the topology.')
+const unique = z
+  .boolean()
+  .optional()
+  .describe('Adds the key to the contents of `file`, because an app may store identical files once.')
 const upload = z
   .strictObject({
     filename: z.string().describe('The name under which the file is uploaded.'),
     type: z.string().optional().describe('The media type. Default: `application/octet-stream`.'),
     file: file.optional(),
+    unique,
     text: z.string().optional().describe('The contents, instead of `file`. They may have placeholders.'),
   })
   .refine(({ file: path, text }) => path === undefined || text === undefined, 'expected either file or text')
+  .refine((stated) => !stated.unique || stated.file !== undefined, 'expected a file. Put {key} in a text instead')
 export type Upload = z.infer<typeof upload>
 
 const fieldsOf = <Value>(value: z.ZodType<Value>, error: string) =>
@@ -71,7 +77,7 @@ export const requestShape = {
     .optional()
     .describe('The fields and files of a form that is sent as `multipart/form-data`.'),
   body: z
-    .union([z.string(), z.strictObject({ file })], { error: 'expected text, or { file: PATH }' })
+    .union([z.string(), z.strictObject({ file, unique })], { error: 'expected text, or { file: PATH }' })
     .optional()
     .describe('A body of any other type.'),
   ok: bodyCondition
