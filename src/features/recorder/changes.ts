@@ -46,6 +46,7 @@ function kindIn(path: string): string {
  */
 export function findCreatedId(recording: Recording, change: Exchange, sent: NamedValue): NamedSource | undefined {
   const sources = findSources(change, sent.value).filter(({ name }) => isIdName(name))
+  if (sources.length === 0) return undefined
   if (!isCounter(sent.value)) return isNew(recording, change, sent.value) ? sources[0] : undefined
   const own = sources.find(({ name, source }) => {
     const isNested = typeof source === 'string' && source.split('/').length > 3
