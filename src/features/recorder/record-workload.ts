@@ -67,7 +67,7 @@ function describeFindings({
     )
   if (workload['read'] === undefined)
     sentences.push(
-      'No recorded request could be replayed to read the key back, so a drill looks for its writes in the database.',
+      'The workload has no "read" that tells a stored key from a missing one, so a drill looks for its writes in the database.',
     )
   return sentences
 }

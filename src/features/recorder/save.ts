@@ -210,9 +210,9 @@ export async function saveWorkload(
     const contents = gaps.length > 0 ? { gaps, setup } : { setup }
     await writeFile(path, `${setupComment}\n${formatKey(contents, reached)}\n`)
     steps.push(formatKey({ setup: [{ include: setupName }] }, reached))
-    notes.push(
-      `${displayPath(path)} has the ${formatCount(setup.length, 'request')} of your other changes. Commit it with the topology.`,
-    )
+    const subject =
+      setup.length === 0 ? 'those gaps' : `the ${formatCount(setup.length, 'request')} of your other changes`
+    notes.push(`${displayPath(path)} has ${subject}. Commit it with the topology.`)
   }
   const requests = formatKey({ workload }, reached)
   await addToTopology(file, [...steps.map((yaml) => `\n${yaml}`), `\n${recordedComment}\n${requests}`], withoutWorkload)
