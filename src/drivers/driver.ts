@@ -5,6 +5,7 @@ import type { BrowseReply, BrowseRequest } from '#schema/load/browse.ts'
 import type { DriverProblem, WrittenKey } from '#schema/load/driver.ts'
 import type { EffectFacts } from '#schema/load/effect.ts'
 import type { RowCount, TableRows, TablesRequest } from '#schema/load/key-tables.ts'
+import type { ControlTry, LoginRefresh, LoginRetry, LogoutList, LogoutRequest } from '#schema/load/logins.ts'
 import type { Inspection, Leftovers, NewConnection, TeardownRequest } from '#schema/load/test-data.ts'
 import type { ItemVersion, ReadPath } from '#schema/load/read-paths.ts'
 import type { KeyTable, TrialProblem } from '#schema/load/trial.ts'
@@ -122,9 +123,20 @@ export interface ConfiguredDriver extends Driver {
   readonly hasUpdate?: boolean
   /** Serves POST /browse for an HTTP workload. */
   readonly browser?: { send(request: BrowseRequest, transport?: Transport): Promise<BrowseReply> }
+  /** Present for an HTTP workload. */
+  readonly logins?: LoginChecker
   /** Set for a workload without a read: where its keys are found instead. */
   readonly finalSource?: 'verify' | 'tables' | undefined
   close(): void
+}
+
+/** Serves the routes of src/schema/load/logins.ts. The methods that log in reject if that fails. */
+export interface LoginChecker {
+  list(): LogoutList
+  refresh(request: LoginRefresh, transport?: Transport): Promise<void>
+  retry(request: LogoutRequest, transport?: Transport): Promise<LoginRetry>
+  openControl(request: LogoutRequest, transport?: Transport): Promise<void>
+  tryControl(request: LogoutRequest, transport?: Transport): Promise<ControlTry>
 }
 
 /** A request and its response, which contain secrets. */

@@ -65,6 +65,8 @@ export interface Observation {
   readDuringStop?(record: DrillRecord, moment: StopMoment): Promise<Evidence>
   /** Like `read`, once the load has ended. Permanent faults are still active, and no service has been repaired. */
   readAfterLoad?(record: DrillRecord): Promise<Evidence>
+  /** Like `readAfterLoad`, when the record has the results of that method. */
+  readLast?(record: DrillRecord): Promise<Evidence>
   /**
    * Set if reading could disturb the measurement. Reading then begins only after the clients' error rate has been
    * sampled, at the end of the recovery.

@@ -233,6 +233,19 @@ export const policy = {
    */
   coarseRpoMs: 1000,
 
+  // Logins
+
+  /** A logout this long after the end of a fault may be due to it, because a pool can still hold a broken connection. */
+  logoutLagMs: 10_000,
+  /** Apps jitter the lifetime of a login, so one that reached this fraction of another's may have expired too. */
+  minLifetimeRatio: 0.5,
+  /** A logout fails only if a control login lasts this long, which rules out keys that are rotated every minute. */
+  minControlAgeMs: 60_000,
+  /** The longest wait for a control login. If the login that ended was older, the rule is unknown. */
+  maxControlAgeMs: 300_000,
+  /** The longest wait for a control login if the result can only be a warning. */
+  maxWarningControlAgeMs: 15_000,
+
   // Roles
 
   /**

@@ -51,6 +51,11 @@ function childRows(name: string, defect: string, truth: Truth): Entry {
   return { name, command: [...command, '--case', 'reset'], environment: { DEFECT: defect }, truth }
 }
 
+function logouts(name: string, defect: string, truth: Truth): Entry {
+  const command = ['run', 'database-failover', '--topology', 'test/fixtures/logouts/topology.yaml']
+  return { name, command: [...command, '--case', 'reset'], environment: { DEFECT: defect }, truth }
+}
+
 function healthCheck(name: string, path: string, truth: Truth): Entry {
   const topology = 'test/fixtures/deep-health-check/topology.yaml'
   return { ...failover(name, topology, 'cache-long-outage', truth), environment: { PROBE: path } }
@@ -186,6 +191,15 @@ export const entries: readonly Entry[] = [
     verdict: 'pass',
     cause: /The table visits grew with the load, but was not checked/,
     why: 'One statement stores an order and both of its lines.',
+  }),
+  logouts('logouts-broken', 'destroys', {
+    verdict: 'fail',
+    caughtBy: /^sessions The load clients had to log in again after the failover of db\b/,
+    why: 'A database error ends the session of each user who sends a request.',
+  }),
+  logouts('logouts-expiring', 'expires', {
+    verdict: 'pass',
+    why: 'Each session ends after 10 s, with or without a fault.',
   }),
   polishPages('page-never-returns', 'sticks', {
     verdict: 'unknown',

@@ -226,7 +226,7 @@ function checkSetupServices(file: SourceFile, { setup }: TopologySettings, insta
 
 function checkAccepted(file: SourceFile, { accept }: TopologySettings, instances: readonly Instance[]): void {
   const names = [...new Set(instances.flatMap(({ source, service }) => [source, service]))]
-  for (const key of ['parts', 'dependencies'] as const)
+  for (const key of ['parts', 'dependencies', 'logouts'] as const)
     for (const [index, entry] of (accept?.[key] ?? []).entries()) {
       const unknown = (key === 'parts' ? entry.split(':', 1) : entry.split(' -> ')).find(
         (name) => !names.includes(name),

@@ -39,6 +39,7 @@ export interface ClientSetup {
   prepare(): Promise<Driver>
   /** Returns undefined unless the workload has HTTP requests. */
   browser?(): ConfiguredDriver['browser']
+  logins?(): ConfiguredDriver['logins']
   /** Called when a plan starts. The returned function is called when it ends. */
   watch?(): () => void
   /** @param write sends a probe write of the running load */
@@ -143,6 +144,7 @@ export async function configuredClient(
       ...(settings.driver.kind === 'url' && settings.replicas.length > 0 && { replicas }),
     }),
     browser: () => driver.browser,
+    logins: () => driver.logins,
     watch() {
       responses?.restart()
       return roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service }))

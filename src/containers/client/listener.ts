@@ -26,6 +26,7 @@ import { sendExtraRequests } from './extra-requests.ts'
 import { readReplicas } from './final-values.ts'
 import { addItemRoutes, type WithDriver } from './item-routes.ts'
 import { type Load, startLoad } from './load.ts'
+import { addLoginRoutes, type WithTransport } from './login-routes.ts'
 import { createOperationLog } from './operation-log.ts'
 import type { Locator } from './steering/locator.ts'
 import { type loadSteering, steer, transportOf } from './steering/steer.ts'
@@ -59,7 +60,13 @@ function addDriverRoutes(
     const driver = steered(await client.prepare(), locate?.(ending.signal, client.dataSet))
     return work(driver).finally(() => ending.abort())
   }
+  const withTransport: WithTransport = (work) => {
+    const ending = new AbortController()
+    const locator = locate?.(ending.signal, client.dataSet)
+    return work(locator && transportOf(locator.nextClient('probe'))).finally(() => ending.abort())
+  }
   addItemRoutes(control, withDriver, latestLoad)
+  addLoginRoutes(control, () => client.logins?.(), withTransport)
   control.post('/markers', async ({ body }) => {
     const stated = expectShape(loadPlan, body)
     const writes: Operation[] = []
@@ -75,11 +82,10 @@ function addDriverRoutes(
     return withDriver((driver) => sendExtraRequests(driver, site, topology, request))
   })
   control.post('/browse', async ({ body }) => {
-    const [request, ending] = [expectShape(browseRequest, body), new AbortController()]
+    const request = expectShape(browseRequest, body)
     const browser = client.browser?.()
     if (browser === undefined) throw new MalformedRequest('the workload has no HTTP requests')
-    const locator = locate?.(ending.signal, client.dataSet)
-    return browser.send(request, locator && transportOf(locator.nextClient('probe'))).finally(() => ending.abort())
+    return withTransport((transport) => browser.send(request, transport))
   })
   control.post('/final-values', async ({ body }) =>
     readReplicas(await client.prepare(), site, expectShape(finalValuesRequest, body)),

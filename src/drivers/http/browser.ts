@@ -67,6 +67,7 @@ export class Browser {
       this.#oldLogin = login
       return { responses: [], isAccepted: true, id: null, hasLogin: login !== undefined }
     }
+    if (browse.login === 'old' && login !== undefined) this.#session.logouts.add('page', login)
     const steps = path === undefined ? this.#requests[request]! : [pageTemplate(this.#requests[request]!, path)]
     const values = { key: written.key, id: written.id ?? '', value: '1', update: written.key }
     const attempt = new Attempt(timeoutMs, transport)

@@ -76,6 +76,23 @@ export class Cookies {
     return [...new Set(this.#received.map(({ key }) => key))].filter((name) => this.get(name) !== undefined)
   }
 
+  /** The names of the login's cookies that a response to this operation has deleted. */
+  get deletedFromLogin(): readonly string[] {
+    const live = this.#fromLogin.filter((cookie) => !isExpired(cookie))
+    return live.map(({ key }) => key).filter((name) => !this.get(name))
+  }
+
+  /** A copy in which the cookies that are valid now stay valid, so that a later test depends only on the app. */
+  withoutExpiry(): Cookies {
+    const copy = new Cookies()
+    for (const cookie of this.#received) {
+      const clone = cookie.clone()!
+      if (!isExpired(cookie)) clone.expires = 'Infinity'
+      copy.#received.push(clone)
+    }
+    return copy
+  }
+
   #add(cookie: Cookie, { hostname, pathname }: URL): void {
     // If the cookie's Domain does not match the URL's host, it names the production site or the Host header. Such a
     // cookie is sent to every host, as is one from a host without a public name.

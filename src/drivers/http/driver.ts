@@ -8,6 +8,7 @@ import { Browser } from './browser.ts'
 import { type ConfiguredDriver, type Observer, readResult } from '../driver.ts'
 import type { Connection, ServerStatus } from '../endpoint.ts'
 import { Cookies } from './cookies.ts'
+import { LoginChecks } from './login-checks.ts'
 import { matches, renderRequest, valueAt } from './messages.ts'
 import { HttpSession } from './session.ts'
 import { readEach } from '../read-each.ts'
@@ -107,6 +108,7 @@ export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, ob
     invoke,
     session,
     browser: new Browser(session, requestsOf(settings)),
+    logins: new LoginChecks(session, requestsOf(settings)),
     requests: Object.keys(requestsOf(settings)),
     paths: Object.entries(paths).map(([name, requests]) => ({
       name,
@@ -129,6 +131,7 @@ export function createCheckDriver(settings: DriverSettings & { kind: 'check' }, 
   return {
     isAvailabilityOnly: true,
     browser: new Browser(session, settings.requests),
+    logins: new LoginChecks(session, settings.requests),
     setup: (timeoutMs) => session.logIn(timeoutMs),
     requests: Object.keys(settings.requests),
     invoke: invokeWith({ request: senderOf(session, settings) }),

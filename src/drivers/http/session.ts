@@ -11,6 +11,7 @@ import { withTimeout } from '#util/wait.ts'
 import { Attempt, connectTimeoutMs, type HttpResponse } from '../attempt.ts'
 import { Cookies } from './cookies.ts'
 import { DriverError, type Exchange, type Observer, type Result } from '../driver.ts'
+import { LogoutLog, type Probe } from './logout-log.ts'
 import {
   extract,
   fill,
@@ -67,6 +68,15 @@ const staleTokenStatuses = new Set<unknown>([400, 403, 419, 422])
  * logging in is slow and may be rate-limited.
  */
 const minLoginAgeMs = 5000
+
+/** The app's answer to a login: see `logoutSign`. An `error` says nothing about the login. */
+export type LoginResult = 'accepted' | 'demand' | 'refusal' | 'error'
+
+function loginResultOf(error: unknown): LoginResult {
+  if (error instanceof LoginRequired) return 'demand'
+  return error instanceof DriverError && staleTokenStatuses.has(error.details.status) ? 'refusal' : 'error'
+}
+
 const secretName = /token|secret|session|auth|jwt|[cx]srf|nonce/i
 
 /** The latest login of the sessions that share one. Only the latest is kept, because it may have ended the others. */
@@ -86,6 +96,13 @@ async function inheritLogin({ scope }: Pass, login: Scope): Promise<void> {
 const stepName = ({ name, steps, index }: Pass): string => (steps.length > 1 ? `${name}[${index}]` : name)
 
 const requestNameOf = ({ name }: Pass): string => name.replace(/^requests\./, '')
+
+/** A write must not be repeated with its key, and a named request gets a new one. */
+function probeOf({ name, steps, scope: { values } }: Pass): Probe | undefined {
+  if (name === 'write' || name === 'update') return undefined
+  const names = name === 'check' || name.startsWith('requests.') ? [] : ['key', 'id', 'update']
+  return { steps, values: Object.fromEntries([...values].filter(([placeholder]) => names.includes(placeholder))) }
+}
 
 function failureOf(pass: Pass, error: unknown, errorText: string | undefined): DriverError {
   const details = error instanceof DriverError ? error.details : {}
@@ -112,6 +129,9 @@ function redirectsAsExpected({ redirect }: HttpTemplate, response: HttpResponse)
 }
 
 export class HttpSession {
+  readonly logouts = new LogoutLog()
+  /** The latest read that showed its key. */
+  latestRead: Probe | undefined
   #pool: Agent
   readonly #values: Readonly<Record<string, string>>
   readonly #createPool: () => Agent
@@ -136,6 +156,10 @@ export class HttpSession {
       this.#login = Promise.resolve(sharedLogin!.scope)
   }
 
+  get hasLogin(): boolean {
+    return this.#loginSteps.length > 0
+  }
+
   /** @throws DriverError whose outcome is `failed` only if no request can have had an effect */
   async run(
     name: SequenceName,
@@ -148,6 +172,8 @@ export class HttpSession {
       const ending = await (this.#loginSteps.length === 0 ? this.#sendRemaining(pass) : this.#sendLoggedIn(pass))
       const written = { key: values['key'] ?? '', id: pass.scope.values.get('id') || null }
       if (!ending.isAbsent) this.#observer.responses?.accept(requestNameOf(pass), steps, pass.responses, written)
+      if (name === 'read' && this.hasLogin && ending.response.body.includes(written.key))
+        this.latestRead = { steps, values }
       return ending
     } catch (error) {
       throw this.#fail(pass, error)
@@ -171,9 +197,27 @@ export class HttpSession {
   async renewLogin(attempt: Attempt): Promise<void> {
     if (this.#loginSteps.length === 0) return
     this.#loginAtMs = monotonicMs()
-    const { scope } = await this.#sendRemaining(startPass('login', this.#loginSteps, attempt, this.#values))
+    this.adoptLogin(await this.openLogin(attempt))
+  }
+
+  /**
+   * Makes a login that the operations do not use.
+   * @throws DriverError
+   */
+  openLogin(attempt: Attempt): Promise<Scope> {
+    return this.#sendLogin(startPass('login', this.#loginSteps, attempt, this.#values))
+  }
+
+  adoptLogin(login: Scope): void {
     this.#loginCount += 1
-    this.#login = Promise.resolve(scope)
+    this.#login = Promise.resolve(login)
+  }
+
+  /** Sends requests with the given login, which it never renews. */
+  async tryLogin(login: Scope, steps: Pass['steps'], values: Probe['values'], attempt: Attempt): Promise<LoginResult> {
+    const pass = startPass('check', steps, attempt, { ...this.#values, ...values })
+    await inheritLogin(pass, login)
+    return this.#sendRemaining(pass).then(() => 'accepted', loginResultOf)
   }
 
   /** Like `run`, but with the given login, which it never renews. It returns the responses even after a failure. */
@@ -215,10 +259,13 @@ export class HttpSession {
     const granted = await withTimeout(login, Math.ceil(pass.attempt.remainingMs), 'no login')
     await inheritLogin(pass, granted)
     try {
-      return await this.#sendRemaining(pass)
+      const ending = await this.#sendRemaining(pass)
+      this.logouts.accept(granted, pass.scope.cookies)
+      return ending
     } catch (error) {
-      if (error instanceof DriverError && staleTokenStatuses.has(error.details.status))
-        void this.#tryNewLogin(pass.attempt)
+      const result = loginResultOf(error)
+      this.#noteLogout(pass, granted, result)
+      if (result === 'refusal') void this.#tryNewLogin(pass.attempt)
       if (!(error instanceof LoginRequired && mayRenew)) throw error
       if (this.#login === login) this.#login = null
       // Start again at the first request, because captured values may belong to the old session. If an earlier request
@@ -226,6 +273,20 @@ export class HttpSession {
       if (!pass.mayHaveWritten) pass.index = 0
       return this.#sendLoggedIn(pass, false)
     }
+  }
+
+  #noteLogout(pass: Pass, login: Scope, result: LoginResult): void {
+    const { cookies } = pass.scope
+    const isRejected = result === 'demand' || result === 'refusal'
+    // A browser would lose its session with the cookie, whereas the next operation starts from the login's again.
+    if (!isRejected && !this.logouts.hasLostCookie(cookies)) return
+    const hasSetCookie = pass.responses.some(({ headers }) => headers['set-cookie'] !== undefined)
+    const details = { probe: probeOf(pass), cookies: hasSetCookie ? cookies : undefined }
+    this.logouts.add(isRejected ? result : 'cookie', login, details)
+  }
+
+  #sendLogin(pass: Pass): Promise<Scope> {
+    return this.logouts.track(async () => (await this.#sendRemaining(pass)).scope)
   }
 
   async #tryNewLogin(failed: Attempt): Promise<void> {
@@ -238,7 +299,7 @@ export class HttpSession {
     this.#loginAtMs = monotonicMs()
     const pass = startPass('login', this.#loginSteps, attempt, this.#values)
     try {
-      const { scope } = await this.#sendRemaining(pass)
+      const scope = await this.#sendLogin(pass)
       if (this.#observer.sharesLogin) sharedLogin = { steps: this.#loginSteps, scope }
       return scope
     } catch (error) {

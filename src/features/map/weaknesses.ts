@@ -202,6 +202,13 @@ const misleadingStatus: Finder = ({ requests }) => {
   }
 }
 
+const logout: Finder = ({ journal }) => {
+  const { status, reason } = resultOf(journal, 'sessions')
+  if (status === 'warning') return { text: `logins are affected. ${reason.replace(/\.$/, '')}` }
+  // The reason of a failed rule is already printed with the verdict.
+  return status === 'fail' ? { text: 'users must log in again' } : null
+}
+
 const changedResponses: Finder = ({ requests }) => {
   const changes = requests.flatMap(({ change }) => (change ? explainAcceptedChange(change) : []))
   if (changes.length === 0) return null
@@ -285,6 +292,7 @@ const finders: readonly Finder[] = [
   changedResponses,
   unlessWaiting(stuckWorker, damage('writes-arrive'), missedRecovery),
   lastingHang,
+  logout,
   lossySettings,
   slowWithout,
   slowRecovery,

@@ -10,6 +10,7 @@ import { failingKeyExamples, pathExamples, pathLossExamples } from '#test/fixtur
 import { rejectionExamples } from '#test/fixtures/rules/rejections.ts'
 import { safetyExamples } from '#test/fixtures/rules/safety.ts'
 import { serviceExamples } from '#test/fixtures/rules/services.ts'
+import { loginExamples } from '#test/fixtures/rules/sessions.ts'
 import { responseExamples } from '#test/fixtures/rules/responses.ts'
 import { partExamples } from '#test/fixtures/rules/parts.ts'
 import { stateExamples } from '#test/fixtures/rules/state.ts'
@@ -36,6 +37,7 @@ testExamples(coreRules, {
   ...validityExamples,
   ...responseExamples,
   ...stateExamples,
+  sessions: [...stateExamples['sessions']!, ...loginExamples],
   ...partExamples,
   ...findingExamples,
 })

@@ -19,11 +19,11 @@ import { fail, type Outcome, pass, passUnless, type Rule, unknown } from './rule
 
 const maxNamed = 4
 
-function nameAll(items: readonly StateItem[], type: 'conjunction' | 'disjunction' = 'conjunction'): string {
+export function nameAll(items: readonly StateItem[], type: 'conjunction' | 'disjunction' = 'conjunction'): string {
   return formatFirstFew([...new Set(items.map(locationOf))], maxNamed, type)
 }
 
-function whyNotCompared({ context: { record } }: Drill): string | null {
+export function whyNotCompared({ context: { record } }: Drill): string | null {
   return record.evidence.appState === undefined ? 'no state can stay behind in this drill' : null
 }
 
@@ -131,35 +131,6 @@ export const pagesSurvive: Rule = {
     const count = countCompared(drill)
     const subject = count === 1 ? 'the one compared page still works' : `all ${count} compared pages still work`
     return passUnless(findProblems(drill), subject)
-  },
-}
-
-function describeLogout({ leftBehind }: Move): string {
-  const alternative = leftBehind.length === 0 ? '' : `, or depend on ${nameAll(leftBehind, 'disjunction')}`
-  return `Users must log in again. Their sessions may be in the app's memory${alternative}.`
-}
-
-export const sessions: Rule & { readonly id: 'sessions' } = {
-  id: 'sessions',
-  kind: 'objective',
-  summary: 'A login from before a failover or a restore is valid afterwards. Without `kept`, its loss is a warning.',
-  remedy: 'Keep sessions in a replicated store, and give all regions the same keys.',
-  appliesAtRest: true,
-  excusedBy: [],
-  presentation: { subject: 'state', isSelfExplanatory: true, isHeadline: true, omitsLimit: true, topics: [] },
-  target: ({ context }) => context.record.runbook.objectives.sessions,
-  notApplicable(drill) {
-    if (countCompared(drill) === 0) return whyNotCompared(drill) ?? 'no page was compared'
-    if (!drill.moves.some(({ hasLogin }) => hasLogin)) return 'the workload has no login'
-    // The rule `pages-survive` reports an app that nobody can log in to.
-    const isUnusable = drill.moves.some(({ loginError, broken }) => loginError !== undefined && broken.length > 0)
-    return isUnusable && drill.moves.every(({ loggedOut }) => loggedOut.length === 0) ? 'no login worked' : null
-  },
-  judge(drill) {
-    const isRequired = drill.context.record.runbook.objectives.sessions !== undefined
-    const move = drill.moves.find(({ loggedOut, isConclusive }) => isConclusive && loggedOut.length > 0)
-    if (move !== undefined) return { status: isRequired ? 'fail' : 'warning', reason: describeLogout(move) }
-    return pass('no page needed a new login')
   },
 }
 

@@ -197,8 +197,9 @@ export class LiveJudge {
       this.#readOnce('readDuringStop', (observation, record) => observation.readDuringStop!(record, moment))
   }
 
-  readAfterLoad(): Promise<void> {
-    return this.#readOnce('readAfterLoad', (observation, record) => observation.readAfterLoad!(record))
+  async readAfterLoad(): Promise<void> {
+    await this.#readOnce('readAfterLoad', (observation, record) => observation.readAfterLoad!(record))
+    await this.#readOnce('readLast', (observation, record) => observation.readLast!(record))
   }
 
   /** Reads each observer that has the given method. */

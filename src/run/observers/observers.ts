@@ -6,9 +6,15 @@ import { dataSizeObserver } from '#observe/data-size.ts'
 import { serviceObserver } from '#observe/services/service-monitor.ts'
 import { displayObserver } from './display-observer.ts'
 import type { DrillScope } from '../drill-scope.ts'
+import { loginObserver } from './login-observer.ts'
 import { outageObserver } from './outage-monitor.ts'
 
-const coreObservers: readonly Observer<DrillScope>[] = [serviceObserver, dataSizeObserver, outageObserver]
+const coreObservers: readonly Observer<DrillScope>[] = [
+  serviceObserver,
+  dataSizeObserver,
+  loginObserver,
+  outageObserver,
+]
 
 /** @param shared an observer that outlives the drill */
 export function listObservers(topology: Topology, shared?: Observer): readonly Observer<DrillScope>[] {

@@ -2,6 +2,7 @@
 import { Interrupted, throwIfInterrupted } from '#util/wait.ts'
 import { hasContainers } from '#world/running-world.ts'
 import type { DrillOptions } from '../drill-options.ts'
+import { refreshLogins } from '../observers/login-observer.ts'
 import { DrillRefused, runPreflight } from '../reset/preflight.ts'
 import { emptyDnsCaches } from '../reset/repair-apps.ts'
 import { createTargetScopes } from '../steps/custom-steps.ts'
@@ -29,6 +30,7 @@ async function prepareWorld(options: DrillOptions) {
   const baseline = await progress.step(title, async (note) => {
     const initial = await runPreflight(world, loaded, note, signal)
     await requireMonitors(createTargetScopes(options)('wait-for'), loaded, signal)
+    await refreshLogins(world, loaded.runbook)
     return initial
   })
   const restarts = [...(options.case?.restarts ?? [])]

@@ -7,6 +7,7 @@ import { responseChange, responseSamples } from '../load/responses.ts'
 import { nanoseconds } from '../nanoseconds.ts'
 import { appStateEvidence } from './app-state.ts'
 import { connectionCount } from './connections.ts'
+import { loginEvidence } from './logins.ts'
 import { healthyPeriod, serviceEvidence } from './service-recovery.ts'
 import { subscriberList } from './subscriptions.ts'
 import { callerTraffic } from './traffic.ts'
@@ -102,6 +103,8 @@ export const evidence = z.object({
   appState: appStateEvidence.optional(),
   /** In the case under load, the comparison of the case at rest before it, so that one inventory covers both. */
   stateAtRest: appStateEvidence.optional(),
+  /** Absent unless the workload has a login. */
+  logins: loginEvidence.optional(),
   /** The disk space of the largest store at the end of the load; 0 if none could be measured. */
   largestStoreBytes: z.number().optional(),
   effects: effectEvidence.optional(),

@@ -328,7 +328,7 @@ export const objectives = z.strictObject({
   }),
   sessions: z.literal('kept').optional().meta({
     description:
-      'With `kept`, the drill fails if users must log in again after a failover. By default, that is a warning.',
+      'With `kept`, the drill fails if users must log in again after any fault. By default, that fails only the failover or crash of a required dependency, and is otherwise a warning.',
   }),
   'longest-gap': someTime.optional().meta({ description: 'Maximum time without an acknowledged write.' }),
   'failback-failed': z.int().nonnegative().optional().describe('Maximum number of failed operations during failback.'),

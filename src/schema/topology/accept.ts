@@ -17,6 +17,10 @@ export const acceptSettings = z.strictObject({
     .array(z.string().regex(/^\S+ -> \S+$/, 'expected CALLER -> CALLEE, such as importer -> db'))
     .default([])
     .describe('Traffic that may stop, or that no request causes, such as `importer -> db`.'),
+  logouts: z
+    .array(z.string().regex(/^[\w.-]+$/, 'expected the name of a service, such as db'))
+    .optional()
+    .describe('The dependencies whose failover or crash may log users out.'),
   pages: z
     .array(regularExpression)
     .default([])

@@ -2,6 +2,7 @@
 // behind explains the loss.
 import { type ComparedPage, locationOf, type StateComparison } from '#schema/record/app-state.ts'
 import type { History } from '../history/history.ts'
+import { hasOldLoginExpired } from '../logouts.ts'
 import { type JudgedPage, judgePages } from '../pages/after-move.ts'
 import { type AssessedItem, assessItem, isDisposable } from './assess.ts'
 import { assessAtRest } from './manifests.ts'
@@ -15,7 +16,7 @@ export interface Move extends StateComparison {
   /** The pages that do not work even with a new login, the most telling first. */
   readonly broken: readonly JudgedPage[]
   readonly unanswered: readonly JudgedPage[]
-  /** The pages that work only with a new login. */
+  /** The pages that work only with a new login, unless the old one has expired on its own. */
   readonly loggedOut: readonly ComparedPage[]
   /** The parts that did not reach a successor, and whose loss could explain a symptom. */
   readonly leftBehind: readonly AssessedItem[]
@@ -26,7 +27,8 @@ export interface Move extends StateComparison {
 }
 
 function measureMove(comparison: StateComparison, next: StateComparison | undefined, history: History): Move {
-  const { broken, unanswered, loggedOut } = judgePages(comparison.pages, next?.pages)
+  const { broken, unanswered, loggedOut: renewed } = judgePages(comparison.pages, next?.pages)
+  const loggedOut = renewed.length > 0 && hasOldLoginExpired(history.record) ? [] : renewed
 
   const { atRest } = comparison
   // The inventory knows why a table differs that no replica can have.
