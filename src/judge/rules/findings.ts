@@ -205,6 +205,17 @@ const coverageFindings = [
 
 const serviceFindings = [
   finding({
+    id: 'restarted-apps',
+    summary: 'firedrill does not have to restart a service after the load.',
+    remedy: "Read the service's log, and add a `hold` to the end of the case to measure its symptom.",
+    // Another rule has usually reported the damage that the restart repaired.
+    presentation: { isRedundant: ({ verdict }) => verdict !== 'pass' },
+    find: ({ context: { record } }) =>
+      (record.evidence.restarts ?? [])
+        .filter(({ when }) => when === 'after')
+        .map(({ reason }) => `After the load, firedrill had to restart a service, because ${reason}.`),
+  }),
+  finding({
     id: 'failed-hooks',
     summary: 'Every `pre_stop` and `post_start` hook succeeds.',
     remedy: 'Run the command of the hook in its container to see why it fails.',
