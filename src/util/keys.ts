@@ -40,6 +40,14 @@ export function keyPattern(prefixes: readonly string[]): RegExp {
   return new RegExp(`(?:${prefixes.join('|') || '(?!)'})[a-z\\d]{${keyLength - prefixLength}}`, 'gi')
 }
 
+/** Precedes the key in a unique upload, so that a stored copy is recognized even if its key belongs to no drill. */
+export const uploadLabel = 'firedrill-'
+
+/** Matches the keys with this prefix, and any key in a unique upload. */
+export function keyPatternInFiles(prefix: string): RegExp {
+  return new RegExp(`${keyPattern([prefix]).source}|(?<=${uploadLabel})${anyKey.source}`, 'gi')
+}
+
 export function findKeys(text: string, pattern: RegExp): ReadonlySet<string> {
   return new Set(text.match(pattern)?.map((key) => key.toLowerCase()))
 }

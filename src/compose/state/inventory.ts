@@ -8,7 +8,7 @@ import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { StateItem, Transfer } from '#schema/record/app-state.ts'
 import { acceptedPathsOf } from '#schema/topology/accept.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { keyPattern, keyPrefixOf } from '#util/keys.ts'
+import { keyPatternInFiles, keyPrefixOf } from '#util/keys.ts'
 import { isWithinPath } from '#util/paths.ts'
 import { addedVolumePrefix, otherNames, writableSourcesOf } from '../load/compose-model.ts'
 import { type Definition, reloadDefinition } from '../load/definition.ts'
@@ -167,7 +167,7 @@ async function listMounts(world: ComposeWorld, definition: Definition, instance:
   })
 }
 
-const keysOf = ({ drill }: DrillRecord): RegExp => keyPattern([keyPrefixOf(drill)])
+const keysOf = ({ drill }: DrillRecord): RegExp => keyPatternInFiles(keyPrefixOf(drill))
 
 const pathsOf = (mounts: readonly Mount[]): readonly string[] => mounts.map(({ path }) => path)
 

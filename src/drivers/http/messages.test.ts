@@ -25,8 +25,11 @@ test('another parser reads the fields and the binary file of a multipart form', 
 test('only a unique file gets the key, in a form and as a body', () => {
   const file = Buffer.from('text').toString('base64')
   assert.equal(String(render({ body: { file } }).body), 'text')
-  assert.equal(String(render({ body: { file, unique: true } }).body), 'text\nk1\n')
-  assert.match(String(render({ multipart: { log: { filename: 'a', file, unique: true } } }).body), /\ntext\nk1\n\r/)
+  assert.equal(String(render({ body: { file, unique: true } }).body), 'text\nfiredrill-k1\n')
+  assert.match(
+    String(render({ multipart: { log: { filename: 'a', file, unique: true } } }).body),
+    /\ntext\nfiredrill-k1\n\r/,
+  )
 })
 
 test('a UUID is the same within a sequence, and differs between names and sequences', () => {

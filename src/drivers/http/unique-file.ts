@@ -1,5 +1,6 @@
 // Adds a key to a file as a comment. The key stays plain text, so that it is found in a download and in a stored copy.
 import { crc32 } from 'node:zlib'
+import { uploadLabel } from '#util/keys.ts'
 
 interface Format {
   /** Matches the first bytes, read as Latin-1. */
@@ -75,8 +76,9 @@ export const isMarkup = (file: Buffer): boolean => /^\s*<[?!a-z]/i.test(file.toS
 
 /** A file of any other format gets the key as its last line. */
 export function withKey(file: Buffer, key: string): Buffer {
-  const commented = formatOf(file)?.add(file, key)
+  const text = uploadLabel + key
+  const commented = formatOf(file)?.add(file, text)
   if (commented !== undefined) return commented
   const lineBreak = file.length === 0 || file.at(-1) === 0x0a ? '' : '\n'
-  return Buffer.concat([file, Buffer.from(`${lineBreak}${isMarkup(file) ? `<!-- ${key} -->` : key}\n`)])
+  return Buffer.concat([file, Buffer.from(`${lineBreak}${isMarkup(file) ? `<!-- ${text} -->` : text}\n`)])
 }

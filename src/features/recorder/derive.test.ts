@@ -112,14 +112,14 @@ test('each file of the write gets contents of its own, unless that would break i
   const app = uploadApp(() => true)
   assert.partialDeepStrictEqual((await recordUpload(context, app, '', { body })).multipart, {
     'a.gif': { file: './upload', unique: true },
-    'a.txt': { text: 'log\n{key}\n' },
-    'a.svg': { text: '<svg/>\n<!-- {key} -->\n' },
+    'a.txt': { text: 'log\nfiredrill-{key}\n' },
+    'a.svg': { text: '<svg/>\n<!-- firedrill-{key} -->\n' },
     'a.csv': { text: 'a,b' },
     'a.json': { text: '{}' },
     'b.txt': { text: '{key}' },
   })
   const raw = { body: 'a log', headers: { 'content-type': 'application/octet-stream' } }
-  assert.equal((await recordUpload(context, app, '?name=a.txt', raw)).body, 'a log\n{key}\n')
+  assert.equal((await recordUpload(context, app, '?name=a.txt', raw)).body, 'a log\nfiredrill-{key}\n')
 })
 
 test('a picture is unique if the app refuses duplicates, and unchanged if it verifies the size', async (context) => {
