@@ -21,7 +21,8 @@ workload: { write: { put: 'http://app/{project}/{key}' } }`,
   return loadDefinition(join(folder, 'topology.yaml'), {})
 }
 
-const steps = `gaps: ['The replay lacks a file.']
+const gap = 'The replay lacks a file. '.repeat(20).trim()
+const steps = `gaps: ['${gap}']
 setup:
   - { post: 'http://app/projects', form: { code: 0123 }, capture: { project: /id } }
   - { delete: 'http://app/projects/old' }`
@@ -36,7 +37,7 @@ test('the included steps take the place of their entry, and their gaps reach the
       [3, 'POST', { version: '16.10' }],
     ],
   )
-  assert.deepEqual(stackFactsOf(topology).setupGaps, ['The replay lacks a file.'])
+  assert.deepEqual(stackFactsOf(topology).setupGaps, [gap])
 })
 
 test('an error has its place in the included file', async (context) => {

@@ -122,18 +122,23 @@ const anySetup = z.array(z.union([setupCommand, request, includeStep]), {
 }) as z.ZodType<SetupStep[]>
 
 /** The schema for the forms of these steps. A union would report errors for the wrong form. */
-function setupSchema(stated: unknown): z.ZodType<SetupStep[]> {
+function setupSchema(stated: unknown, { mayInclude = true } = {}): z.ZodType<SetupStep[]> {
   const isRequest = (step: unknown): boolean => methodKeys.some((method) => method in Object(step))
-  const [first, ...others] = Array.isArray(stated)
-    ? stated.map((step) => (isRequest(step) ? request : setupCommand))
-    : []
-  return first === undefined ? anySetup : z.tuple([first, ...others])
+  function formOf(step: unknown): z.ZodType {
+    if (mayInclude && 'include' in Object(step)) return includeStep
+    return isRequest(step) ? request : setupCommand
+  }
+  const [first, ...others] = Array.isArray(stated) ? stated.map(formOf) : []
+  return first === undefined ? anySetup : (z.tuple([first, ...others]) as z.ZodType<SetupStep[]>)
 }
 
 /** @param stated the contents of a file that `setup` includes */
 export function includedSchema(stated: unknown) {
   const { setup } = Object(stated) as Readonly<Record<string, unknown>>
-  return z.strictObject({ gaps: z.array(lineOfText).optional(), setup: setupSchema(setup) })
+  return z.strictObject({
+    gaps: z.array(z.string().regex(/^\P{Cc}+$/u, 'expected one line of text')).optional(),
+    setup: setupSchema(setup, { mayInclude: false }),
+  })
 }
 
 function withForms<Workload extends z.ZodType>(workload: Workload, setup: z.ZodType<SetupStep[]>) {

@@ -118,3 +118,22 @@ test('a user name that equals an earlier password stays a name', async (context)
   })
   assert.partialDeepStrictEqual(workload['login'], { form: { username: 'admin', password: '${APP_PASSWORD}' } })
 })
+
+test('a prefilled value that ends in a backslash is no secret', async (context) => {
+  const app: App = () => {
+    const handle = boardApp()()
+    return (request) => {
+      if (request.route === 'GET /')
+        return [200, String.raw`<input name="edit" value="+\"><input name=password type=password>`]
+      if (request.route !== 'POST /login') return handle(request)
+      return [request.form.get('edit') === '+\\' ? 200 : 401, {}]
+    }
+  }
+  const { variables } = await record(context, app, async (browser) => {
+    await browser('/')
+    await browser('/login', { method: 'POST', body: new URLSearchParams({ edit: '+\\', password }) })
+    await sendJson(browser)('POST', '/notes', { title: marker })
+    await browser('/notes/1')
+  })
+  assert.deepEqual(variables, { APP_PASSWORD: password })
+})

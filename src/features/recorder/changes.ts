@@ -1,5 +1,6 @@
 // Divides the changes of a visit between the recorded item and the `setup` of a new world.
 import {
+  describeExchange,
   type Exchange,
   isReading,
   isReplayable,
@@ -10,7 +11,7 @@ import {
   sendsMarker,
   urlPartsOf,
 } from './exchange.ts'
-import { findLogin, idsIn, type ItemId, sendsPassword } from './roles.ts'
+import { actionOf, findLogin, idsIn, type ItemId, sendsPassword } from './roles.ts'
 import { findSources, isCounter, isIdName, membersOf, type NamedSource, placeholderNameOf } from './values.ts'
 
 export interface Changes {
@@ -21,6 +22,12 @@ export interface Changes {
 }
 
 export const isChange = (exchange: Exchange): boolean => isReplayable(exchange) && !isReading(exchange)
+
+/** Many apps have one path for all changes, and select each by a parameter. */
+export function nameOfChange(change: Exchange): string {
+  const action = actionOf(change)
+  return /^[a-z_ -]{1,40}$/i.test(action) ? `${describeExchange(change)} (${action})` : describeExchange(change)
+}
 
 function shows(exchange: Exchange, value: string): boolean {
   if (!exchange.response.body.includes(value)) return false

@@ -175,11 +175,12 @@ async function record(command: readonly string[], options: RecordOptions): Promi
     if (archive === undefined && saved === undefined) world = await restore()
     const whileFrozen = <Result>(services: readonly string[], work: () => Promise<Result>) =>
       freeze(world, services, work)
-    print(
-      await showStep('Replay the recording', (note) =>
-        recordWorkload(world, recording, { ...ready, note, whileFrozen }),
-      ),
+    const { text, hasVariables } = await showStep('Replay the recording', (note) =>
+      recordWorkload(world, recording, { ...ready, note, whileFrozen }),
     )
+    print(text)
+    // The topology is invalid until the user has exported them.
+    if (!hasVariables) return
     const recorded = await loadRecordable(options.topology)
     print(`\n${await nextStepHint(recorded.topology, options.world)}`)
   } catch (error) {

@@ -6,7 +6,7 @@ import { formatList } from '#schema/values.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { nameRequests } from '#compose/search/find-requests.ts'
 import { calleesOf } from '#compose/search/request-traffic.ts'
-import { type Changes, findChanges, isChange } from './changes.ts'
+import { type Changes, findChanges, isChange, nameOfChange } from './changes.ts'
 import { type Choices, type Draft, draftWorkload, type Project } from './draft.ts'
 import { describeExchange, type Exchange, isDownload, isPage, pathOnly, type Recording, sends } from './exchange.ts'
 import { describeFailedStep, explainFailure, type Failure } from './failures.ts'
@@ -24,11 +24,11 @@ import {
   isSearch,
   type ItemRequest,
 } from './roles.ts'
-import { changesIn, findGaps, type StoredData, textsToFind } from './proof.ts'
+import { changesIn, type Proof, proofOf, type StoredData, textsToFind } from './proof.ts'
 import { type FailedStep, replaySetup } from './replay-setup.ts'
 import { looksRandom } from './values.ts'
 
-type Period = readonly [before: StoredData, after: StoredData]
+type ProofOptions = Readonly<{ hasRejectedChange: boolean; hasWorkers: boolean }>
 type Table = TrialReply['tables'][number]
 
 export interface DeriveOptions {
@@ -54,15 +54,6 @@ export interface Derived {
   readonly proof?: Proof | undefined
 }
 
-export interface Proof {
-  /** A sentence for each part of the visit's data that the replay lacks. */
-  readonly gaps: readonly string[]
-  /** The services whose data could not be compared. */
-  readonly unlisted: readonly string[]
-  /** Whether the replay has each change of the visit. */
-  readonly hasAllChanges: boolean
-}
-
 /** The limits on the candidates to try. A trial that fails can take 10 s. */
 const limits = { writes: 4, steps: 6, reads: 4, updates: 3, pages: 40, pagesMs: 60_000, compared: 80 }
 /** How long the tables are watched after a write. */
@@ -80,6 +71,8 @@ class Derivation {
   readonly #dropped: string[] = []
   /** The changes that the replay lacks. */
   readonly #omitted = new Set<Exchange>()
+  /** The data at the start, after the first write, and after the last trial of a draft. */
+  readonly #data: StoredData[] = []
   #project: Project
   #failedSteps: readonly FailedStep[] = []
 
@@ -90,50 +83,49 @@ class Derivation {
 
   async run(): Promise<Derived> {
     const changes = this.#findChanges()
-    const ofSetup = await this.#listDataAround(() => this.#setUp(changes), lateMs.withoutWorker)
+    await this.#listData()
+    await this.#setUp(changes)
     await this.#spreadCounters()
     const written = await this.#addRead(await this.#findWrite())
+    await this.#listData()
+    const omittedFromSetup = this.#omitted.size
     const proven = await this.#addRead(await this.#addSteps(written, changes))
     const { choices, reached, workers } = await this.#addRequests(proven)
     const tables = await this.#findTables(choices, workers)
     const complete = await this.#addUpdate(await this.#addReads(await this.#addEffect(choices, tables.late)))
     this.#options.note('removing what the app does not need')
-    let final = await this.#omit(complete, omissions)
+    const shortest = await this.#omit(complete, omissions)
     // An omitted field may have taken the key to a table.
-    const { tables: remaining } = await this.#try(final)
+    const { tables: remaining } = await this.#try(shortest)
     const direct = tables.direct.filter((table) => remaining.some((other) => isSameTable(table, other)))
-    const ofWorkload = await this.#listDataAround(
-      async () => {
-        final = await this.#addPages(final)
-        await this.#options.replayer.trial(this.#draft(final))
-      },
-      workers.length > 0 ? lateMs.withWorker : 0,
-    )
+    const hasRejectedChange = this.#omitted.size > omittedFromSetup
+    await this.#listData()
+    const final = await this.#addPages(shortest)
     const draft = this.#draft(final)
     this.#nameUnusedChanges(changes, final, draft)
-    const proof = ofSetup && ofWorkload && this.#prove(draft, ofSetup, ofWorkload)
+    const proof = await this.#prove(draft, { hasRejectedChange, hasWorkers: workers.length > 0 })
     return { draft, tables: { ...tables, direct }, reached, dropped: this.#dropped, proof }
   }
 
-  /** Undefined if there is nothing to compare the data with. @param settleMs the time for the jobs that `work` causes */
-  async #listDataAround(work: () => Promise<void>, settleMs: number): Promise<Period | undefined> {
-    const { recording, replayer, note } = this.#options
-    if (recording.stored === undefined) return work().then(() => undefined)
-    const before = await replayer.listData([])
-    await work()
-    note('comparing the data with that of the visit')
-    await replayer.pause(settleMs)
-    return [before, await replayer.listData(textsToFind(recording))]
+  async #listData(): Promise<void> {
+    const { recording, replayer } = this.#options
+    if (recording.stored !== undefined) this.#data.push(await replayer.listData([]))
   }
 
-  #prove({ ofWrite }: Draft, ...periods: readonly Period[]): Proof {
-    const { recording } = this.#options
-    const replayed = changesIn(...periods)
-    const gaps = [...findGaps(recording, recording.stored!, replayed, ofWrite)]
-    const omitted = [...new Set([...this.#omitted].map(describeExchange))]
-    if (gaps.length > 0 && omitted.length > 0) gaps.push(`The recording left out ${formatList(omitted)}.`)
-    const unlisted = [...new Set([...recording.stored!.unlisted, ...replayed.unlisted])]
-    return { gaps, unlisted, hasAllChanges: omitted.length === 0 }
+  /**
+   * The first login or page may create a row once, so the trials count as a part of the replay. The later ones do not if
+   * one of them has tried a change that the workload lacks.
+   */
+  async #prove(draft: Draft, { hasRejectedChange, hasWorkers }: ProofOptions): Promise<Proof | undefined> {
+    const { recording, replayer, note } = this.#options
+    const [atStart, afterFirstWrite, afterTrials] = this.#data
+    if (recording.stored === undefined || !atStart || !afterFirstWrite || !afterTrials) return undefined
+    note('comparing the data with that of the visit')
+    await replayer.trial(draft)
+    if (hasWorkers) await replayer.pause(lateMs.withWorker)
+    const atEnd = await replayer.listData(textsToFind(recording))
+    const replayed = changesIn([atStart, afterFirstWrite], [hasRejectedChange ? afterTrials : afterFirstWrite, atEnd])
+    return proofOf(recording, replayed, { ofWrite: draft.ofWrite, omitted: [...this.#omitted] })
   }
 
   #draft(choices: Choices): Draft {
@@ -221,10 +213,10 @@ class Derivation {
   }
 
   #nameUnusedChanges({ ofItem }: Changes, { update }: Choices, { ofWrite }: Draft): void {
-    const used = [...ofWrite, ...(update ? [update] : []), ...this.#omitted].map(describeExchange)
-    const unused = ofItem.filter((change) => !used.includes(describeExchange(change)))
+    const used = [...ofWrite, ...(update ? [update] : []), ...this.#omitted].map(nameOfChange)
+    const unused = ofItem.filter((change) => !used.includes(nameOfChange(change)))
     for (const change of unused) this.#omitted.add(change)
-    for (const name of new Set(unused.map(describeExchange)))
+    for (const name of new Set(unused.map(nameOfChange)))
       this.#dropped.push(`${name} was left out, because it changed the item that the write and the update replace.`)
   }
 

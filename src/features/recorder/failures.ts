@@ -4,6 +4,7 @@ import { EditNeeded } from '#util/errors.ts'
 import { formatResponse } from '#compose/start/setup/symptoms.ts'
 import { shapeOf } from '#compose/search/links.ts'
 import { formatTrial } from '#compose/start/trial.ts'
+import { nameOfChange } from './changes.ts'
 import type { Choices, Draft } from './draft.ts'
 import { describeExchange, type Exchange, type Recording, redirectOf, sends, withoutTokens } from './exchange.ts'
 import type { FailedStep } from './replay-setup.ts'
@@ -94,7 +95,7 @@ export function describeFailedStep({ exchange, problem }: FailedStep): string {
   const reason = problem
     ? `it failed in the replay (${problem.problem})`
     : 'it needs a value from a request that failed'
-  return `${describeExchange(exchange)} was left out of "setup", because ${reason}.`
+  return `${nameOfChange(exchange)} was left out of "setup", because ${reason}.`
 }
 
 /** The latest request up to the write that is like the one which has failed in the trial. */

@@ -7,10 +7,13 @@ interface Input extends NamedValue {
   readonly isPassword: boolean
 }
 
+/** A tag in a script or in JSON has escaped quotes. In a page, a value may simply end in a backslash. */
+const unescapeQuotes = (tag: string): string => (/=\\["']/.test(tag) ? tag.replaceAll(/\\(?=["'])/g, '') : tag)
+
 /** Also finds the inputs in the templates of a script, and in JSON. A script may send a value under its input's ID. */
 function inputsIn(text: string): readonly Input[] {
   const tags = text.match(/<input\s(?:"[^"]*"|'[^']*'|[^<>"'])*>/gi) ?? []
-  return selectElements('input', tags.join('').replaceAll(/\\(?=["'])/g, '')).map(({ attribs }) => ({
+  return selectElements('input', tags.map(unescapeQuotes).join('')).map(({ attribs }) => ({
     name: attribs['name'] ?? attribs['id'] ?? '',
     value: attribs['value'] ?? '',
     isPassword: attribs['type']?.toLowerCase() === 'password',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { digestOf } from '#compose/state/list-files.ts'
 import type { Exchange, Recording } from './exchange.ts'
-import { changesIn, changesOfVisit, findGaps, type StoredData, textsToFind } from './proof.ts'
+import { changesIn, changesOfVisit, findGaps, proofOf, type StoredData, textsToFind } from './proof.ts'
 
 const post = (path: string, fields: Exchange['fields']): Exchange => {
   const response = { url: `http://app${path}`, status: 200, headers: {}, body: '' }
@@ -62,4 +62,17 @@ test("the write's own upload has other contents each time", () => {
 
 test('a store that cannot be listed has no gap', () => {
   assert.deepEqual(gapsOf({ places: { 'app:/data': '2' }, texts: {}, unlisted: ['db'] }), [])
+})
+
+test("a word that the app itself has sent is not the user's text", () => {
+  const form = { ...project, method: 'GET', fields: undefined }
+  const shown = { ...form, response: { ...form.response, body: '<option>all their kittens</option>' } }
+  assert.deepEqual(textsToFind({ ...recording, exchanges: [shown, project] }), [])
+})
+
+test('a gap names the requests that were left out, and those that failed in the visit', () => {
+  const failed = { ...project, response: { ...project.response, status: 500 } }
+  const visit = { ...recording, exchanges: [failed, upload], stored: changesOfVisit(recording, empty, visited) }
+  const { gaps, hasAllChanges } = proofOf(visit, changesIn([empty, empty]), { ofWrite: [], omitted: [upload] })
+  assert.deepEqual([gaps.at(-1), hasAllChanges], ['The recording left out POST /projects and POST /files.', false])
 })

@@ -1,9 +1,11 @@
 // Compares what a visit has stored with what its replay has stored. Pure.
 import { isUtf8 } from 'node:buffer'
 import { digestOf } from '#compose/state/list-files.ts'
-import { formatList } from '#schema/values.ts'
-import { isChange } from './changes.ts'
-import { bodyValuesOf, describeExchange, type Exchange, type Recording, type StoredChanges } from './exchange.ts'
+import { toPrintable } from '#schema/names.ts'
+import { formatFirstFew, formatList } from '#schema/values.ts'
+import { memoize } from '#util/memoize.ts'
+import { isChange, nameOfChange } from './changes.ts'
+import { bodyValuesOf, type Exchange, isReplayable, type Recording, type StoredChanges } from './exchange.ts'
 import { Inputs } from './inputs.ts'
 import { escapePattern, isPasswordName, isToken } from './values.ts'
 
@@ -13,6 +15,16 @@ export interface StoredData extends Omit<StoredChanges, 'changed'> {
   readonly places: Readonly<Record<string, string>>
 }
 
+export interface Proof {
+  /** A sentence for each part of the visit's data that the replay lacks. */
+  readonly gaps: readonly string[]
+  /** The services whose data could not be compared. */
+  readonly unlisted: readonly string[]
+  /** Whether the replay has each change of the visit. */
+  readonly hasAllChanges: boolean
+}
+
+const maxNamed = 5
 const minTextLength = 4
 /** Limits the search, which compares each row with each text. */
 const maxTexts = 500
@@ -23,8 +35,15 @@ interface SentText {
   readonly text: string
 }
 
-/** The longest run of plain words in each value that a change has sent. An app may escape the other characters. */
-function listSentTexts(recording: Recording): readonly SentText[] {
+/**
+ * The longest run of plain words in each value that the user has typed. An app may escape the other characters. A text
+ * that the app had already sent to the browser is one of its own words.
+ */
+const listSentTexts = memoize((recording: Recording): readonly SentText[] => {
+  const { exchanges, scripts } = recording
+  const isTyped = ({ exchange, text }: SentText): boolean =>
+    !exchanges.slice(0, exchanges.indexOf(exchange)).some(({ response }) => response.body.includes(text)) &&
+    !scripts.some((script) => script.includes(text))
   const { passwords } = Inputs.of(recording)
   const markers = new RegExp(`${escapePattern(recording.marker)}|${escapePattern(recording.editMarker)}`, 'gi')
   const sent = recording.exchanges.filter(isChange).flatMap((exchange) =>
@@ -35,8 +54,9 @@ function listSentTexts(recording: Recording): readonly SentText[] {
       return text.length < minTextLength ? [] : { exchange, name, text }
     }),
   )
-  return [...Map.groupBy(sent, ({ text }) => text).values()].slice(0, maxTexts).map(([first]) => first!)
-}
+  const distinct = [...Map.groupBy(sent, ({ text }) => text).values()].map(([first]) => first!)
+  return distinct.slice(0, maxTexts).filter(isTyped)
+})
 
 export const textsToFind = (recording: Recording): readonly string[] => listSentTexts(recording).map(({ text }) => text)
 
@@ -79,7 +99,7 @@ export function findGaps(
   const lacking = listSentTexts(recording).flatMap(({ exchange, name, text }) => {
     const tables = visit.changed.filter((place) => isListed(place) && !unchanged.includes(place))
     const table = tables.find((place) => visit.texts[place]?.includes(text) && !replay.texts[place]?.includes(text))
-    return table === undefined ? [] : { source: `${describeExchange(exchange)} stored in ${table}`, name }
+    return table === undefined ? [] : { source: `${nameOfChange(exchange)} stored in ${table}`, name }
   })
   for (const [source, fields] of Map.groupBy(lacking, (field) => field.source)) {
     const names = formatList([...new Set(fields.map(({ name }) => `"${name}"`))])
@@ -89,6 +109,30 @@ export function findGaps(
   const isLost = (digest: string): boolean => visit.files.includes(digest) && !replay.files.includes(digest)
   for (const change of recording.exchanges.filter((exchange) => isChange(exchange) && !ofWrite.includes(exchange)))
     if (listUploads(change).some((content) => content.length > 0 && isLost(digestOf(content))))
-      gaps.push(`The replay lacks the file that ${describeExchange(change)} uploaded.`)
+      gaps.push(`The replay lacks the file that ${nameOfChange(change)} uploaded.`)
   return [...new Set(gaps)]
+}
+
+/** A request that ended in an error of the server may still have stored something, and so may one that no template can send. */
+const isLostChange = (exchange: Exchange): boolean =>
+  !['GET', 'HEAD', 'OPTIONS'].includes(exchange.method) &&
+  !isReplayable(exchange) &&
+  (exchange.response.status < 300 || exchange.response.status >= 500)
+
+/** @param omitted the changes that were left out */
+export function proofOf(
+  recording: Recording,
+  replay: StoredChanges,
+  { ofWrite, omitted }: Readonly<Record<'ofWrite' | 'omitted', readonly Exchange[]>>,
+): Proof {
+  const visit = recording.stored!
+  const gaps = [...findGaps(recording, visit, replay, ofWrite)]
+  const names = [...new Set([...recording.exchanges.filter(isLostChange), ...omitted].map(nameOfChange))]
+  if (gaps.length > 0 && names.length > 0) gaps.push(`The recording left out ${formatFirstFew(names, maxNamed)}.`)
+  const unlisted = [...new Set([...visit.unlisted, ...replay.unlisted])]
+  return {
+    gaps: gaps.map((gap) => toPrintable(gap.replaceAll(/\s+/g, ' '))),
+    unlisted,
+    hasAllChanges: names.length === 0,
+  }
 }

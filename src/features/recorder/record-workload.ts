@@ -11,7 +11,8 @@ import { type Definition, reloadDefinition } from '#compose/load/definition.ts'
 import type { ComposeWorld } from '#compose/health.ts'
 import { maxUploadBytes } from '#compose/load/http-workload.ts'
 import { finishSetup } from '#compose/start/startup.ts'
-import { type Derived, type DeriveOptions, deriveWorkload, type Proof } from './derive.ts'
+import { type Derived, type DeriveOptions, deriveWorkload } from './derive.ts'
+import type { Proof } from './proof.ts'
 import type { Recording } from './exchange.ts'
 import { createReplayer } from './replay.ts'
 import { requireNoSecrets, saveWorkload, setupNameOf, uploadNameOf } from './save.ts'
@@ -81,7 +82,7 @@ export async function recordWorkload(
   world: ComposeWorld,
   recording: Recording,
   options: RecordOptions,
-): Promise<string> {
+): Promise<Readonly<{ text: string; hasVariables: boolean }>> {
   const definition = await reloadDefinition(world.topology)
   const setup = await finishSetup(world, definition, options)
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-record-'))
@@ -106,8 +107,8 @@ export async function recordWorkload(
   })
   requireNoSecrets(derived.draft, recording)
   options.signal.throwIfAborted()
-  const { yaml, notes } = await saveWorkload(definition, derived, uploads, setupNameOf(recording))
+  const { yaml, notes, hasVariables } = await saveWorkload(definition, derived, uploads, setupNameOf(recording))
   const heading = `This workload works, and is now in ${displayPath(definition.file.path)}:`
   const sentences = [...describeFindings(derived), ...notes].flatMap((sentence) => wrapLine(sentence, 100, 2))
-  return [heading, '', yaml, '', ...sentences].join('\n')
+  return { text: [heading, '', yaml, '', ...sentences].join('\n'), hasVariables }
 }

@@ -159,30 +159,40 @@ async function appendLines(file: string, lines: readonly string[], mode: number)
   await appendFile(file, `${separator}${lines.join('\n')}\n`, { mode })
 }
 
+/** Returns whether all of them were saved. */
 async function saveVariables(
   folder: string,
   variables: Derived['draft']['variables'],
   say: (text: string) => void,
-): Promise<void> {
-  const names = formatList(Object.keys(variables))
-  if (names === '') return
-  const refuse = (reason: string): void =>
-    say(`Export ${names} with what you typed. It was not saved, because ${reason}.`)
+): Promise<boolean> {
   const link = join(folder, '.env')
-  const lines = Object.entries(variables).map(([name, value]) => formatVariable(name, value))
-  if (!lines.every((line) => line !== undefined)) return refuse(`${displayPath(link)} cannot quote it`)
+  const refuse = (names: readonly string[], reason: string): false => {
+    say(`Export ${formatList(names)} with what you typed. It was not saved, because ${reason}.`)
+    return false
+  }
+  const lineOf = (name: string): string | undefined => formatVariable(name, variables[name]!)
+  const { names = [], unquotable = [] } = Object.groupBy(Object.keys(variables), (name) =>
+    lineOf(name) === undefined ? 'unquotable' : 'names',
+  )
+  const isComplete = unquotable.length === 0 || refuse(unquotable, `${displayPath(link)} cannot quote it`)
+  if (names.length === 0) return isComplete
   const file = await resolveTarget(link).catch(() => null)
-  if (file === null) return refuse(`the link ${displayPath(link)} is broken`)
+  if (file === null) return refuse(names, `the link ${displayPath(link)} is broken`)
   const obstacle = await keepOutOfGit(file, say)
-  if (obstacle !== null) return refuse(obstacle)
-  await appendLines(file, lines, 0o600)
-  say(`${displayPath(file)} now has ${names}. Do not commit that file; in CI, set the variable instead.`)
+  if (obstacle !== null) return refuse(names, obstacle)
+  await appendLines(
+    file,
+    names.flatMap((name) => lineOf(name) ?? []),
+    0o600,
+  )
+  say(`${displayPath(file)} now has ${formatList(names)}. Do not commit that file; in CI, set the variable instead.`)
+  return isComplete
 }
 
 /**
  * Saves the workload in place of any existing one, and adds a file with its steps to the setup.
  * @param uploads the contents of each file, by the temporary path that the draft uses
- * @returns the YAML, and a sentence about each other file that was changed
+ * @returns the YAML, a sentence about each other file that was changed, and whether `.env` has all new variables
  * @throws EditNeeded if the topology cannot be edited
  */
 export async function saveWorkload(
@@ -190,7 +200,7 @@ export async function saveWorkload(
   { draft, reached, proof }: Derived,
   uploads: ReadonlyMap<string, Buffer>,
   setupName: string,
-): Promise<{ readonly yaml: string; readonly notes: readonly string[] }> {
+): Promise<{ readonly yaml: string; readonly notes: readonly string[]; readonly hasVariables: boolean }> {
   const notes: string[] = []
   const used = new Set(stringsIn([draft.setup, draft.workload]).map(({ text }) => text))
   for (const [path, content] of uploads) {
@@ -199,7 +209,7 @@ export async function saveWorkload(
     await writeFile(copy, content)
     notes.push(`${displayPath(copy)} is the file that you uploaded. Commit it with the topology.`)
   }
-  await saveVariables(dirname(settings.compose[0]!), draft.variables, (text) => notes.push(text))
+  const hasVariables = await saveVariables(dirname(settings.compose[0]!), draft.variables, (text) => notes.push(text))
   const [setup, workload] = mapStrings([draft.setup, draft.workload] as const, (text) =>
     uploads.has(text) ? `./${basename(text)}` : text,
   )
@@ -216,5 +226,5 @@ export async function saveWorkload(
   }
   const requests = formatKey({ workload }, reached)
   await addToTopology(file, [...steps.map((yaml) => `\n${yaml}`), `\n${recordedComment}\n${requests}`], withoutWorkload)
-  return { yaml: [...steps, requests].join('\n'), notes }
+  return { yaml: [...steps, requests].join('\n'), notes, hasVariables }
 }
