@@ -31,6 +31,8 @@ export interface Budget {
 export interface Collection {
   readonly pages: readonly CollectedPage[]
   readonly dropped: readonly DroppedPage[]
+  /** The names of the stated pages that did not work at first, and so are not compared. */
+  readonly failed: readonly string[]
   /** The paths that were requested. A later crawl skips them, so that it repeats no action. */
   readonly tried: readonly string[]
   readonly isCutShort: boolean
@@ -204,5 +206,6 @@ export async function collectPages(site: Site, tried: readonly string[], budget:
     else dropped.push({ name: nameOf(address, site.redact), responses, isUnlinked: unlinked.has(address.path) })
   }
   const requested = [...pages, ...others].flatMap(({ address }) => address.path ?? [])
-  return { pages: kept, dropped, tried: [...tried, ...requested], isCutShort }
+  const failed = followsLinks ? [] : others.map(({ address }) => nameOf(address, site.redact))
+  return { pages: kept, dropped, failed, tried: [...tried, ...requested], isCutShort }
 }

@@ -89,6 +89,7 @@ class StateObservation implements Observation, StateComparer {
   readonly #steps = new Map<string, DrillRecord['steps'][number]>()
   #pages: readonly CollectedPage[] = []
   #droppedPages: readonly DroppedPage[] = []
+  readonly #failedPages = new Set<string>()
   #triedPaths: readonly string[] = []
   /** The containers that serve, with their files. Undefined until the first fault is due. */
   #holders: Holders | undefined
@@ -217,6 +218,7 @@ class StateObservation implements Observation, StateComparer {
       appState: {
         comparisons: [...this.#comparisons],
         droppedPages: this.#droppedPages,
+        failedPages: [...this.#failedPages],
         collectedMs: this.#collectedMs,
         isCutShort: this.#isCutShort,
         error: this.#error,
@@ -247,13 +249,14 @@ class StateObservation implements Observation, StateComparer {
   }
 
   async #addPages(area: Area, budget: Budget): Promise<Readonly<{ isCutShort: boolean }>> {
-    const { pages, dropped, tried, isCutShort } = await collectPages(this.#siteIn(area), this.#triedPaths, {
+    const { pages, dropped, failed, tried, isCutShort } = await collectPages(this.#siteIn(area), this.#triedPaths, {
       ...budget,
       onlyStated: this.#scope.followsCaseAtRest,
     })
     this.#pages = [...this.#pages, ...pages]
     this.#droppedPages = [...this.#droppedPages, ...dropped]
     this.#triedPaths = tried
+    for (const name of failed) this.#failedPages.add(name)
     return { isCutShort }
   }
 

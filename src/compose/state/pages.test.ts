@@ -66,6 +66,11 @@ test('all stated pages are compared unless they are accepted, and no link is fol
   assert.deepEqual(await app.revisit(collection), ['/files/{id} status'])
 })
 
+test('a stated page that does not work is named', async () => {
+  const { pages, failed } = await createApp({ '/': html(''), '/api/write': '{}' }, ['/', '/gone']).collect()
+  assert.deepEqual([pages.length, failed], [1, ['/gone']])
+})
+
 test('it collects pages, images, downloads and the URLs of an API, and follows no dangerous link', async () => {
   const unsafe = ['/logout', '/uploads/1/delete', '/star?_wpnonce=1', '/ignored/a', '/healthz', 'http://other/page']
   const app = createApp({

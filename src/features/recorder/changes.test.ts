@@ -137,3 +137,23 @@ test('a prefilled value that ends in a backslash is no secret', async (context) 
   })
   assert.deepEqual(variables, { APP_PASSWORD: password })
 })
+
+test('a number that an editor reserves is not fixed, although the setup has created an item with that number', async (context) => {
+  const app: App = () => {
+    const versions: unknown[][] = []
+    return ({ route, json }) => {
+      if (route === 'GET /new') return [200, `<input name=note_id value=${versions.push([])}>`]
+      if (route === 'POST /drafts') return [200, { count: versions.push([]) }]
+      const [method, path = ''] = route.split(' /')
+      if (method === 'GET') return versions.flat().includes(path) ? [200, path] : [404]
+      return versions[Number(path.split('/')[1]) - 1]?.push(json['title']) ? [200, {}] : [404]
+    }
+  }
+  const { workload } = await record(context, app, async (browser) => {
+    await browser('/new')
+    await sendJson(browser)('PUT', '/notes/1', { title: marker })
+    await sendJson(browser)('POST', '/drafts', {})
+    await browser(`/${marker}`)
+  })
+  assert.partialDeepStrictEqual(workload['write'], [{ get: '/new' }, { put: '/notes/{note}' }])
+})

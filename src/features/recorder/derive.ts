@@ -149,10 +149,10 @@ class Derivation {
       .slice(0, limits.writes)
       .flatMap((write) => {
         const reads = replayer.hasTables ? [undefined] : this.#listLoadReads(write)
-        // A write that first uploads a file may seem to work without that upload.
-        const countChanges = (isFresh: boolean): number =>
-          this.#draft({ write, isFresh }).ofWrite.filter(isChange).length
-        const forms = countChanges(true) > countChanges(false) ? [true, false] : [false, true]
+        // The cheaper form may seem to work without its upload, or on an item of the setup that has the same number.
+        const [cheap, fresh] = [false, true].map((isFresh) => this.#draft({ write, isFresh }))
+        const hasMoreChanges = fresh!.ofWrite.filter(isChange).length > cheap!.ofWrite.filter(isChange).length
+        const forms = hasMoreChanges || fresh!.obtainsNumber ? [true, false] : [false, true]
         return forms.flatMap((isFresh) => reads.map((read) => ({ write, isFresh, read: read?.exchange, id: read?.id })))
       })
   }

@@ -86,6 +86,8 @@ export interface Draft {
   readonly unexplained: readonly string[]
   /** The recorded requests of which the write consists. */
   readonly ofWrite: readonly Exchange[]
+  /** Whether each write obtains a number of its own, as that of the item which an editor reserves. */
+  readonly obtainsNumber: boolean
 }
 
 type Sequence = 'setup' | 'login' | 'write' | 'update'
@@ -224,6 +226,7 @@ class Drafter {
       secrets: this.#secrets,
       unexplained: [...this.#unexplained],
       ofWrite: [...this.#steps.write.keys()],
+      obtainsNumber: this.#captures.values().some(({ value, sequence }) => sequence === 'write' && isCounter(value)),
     }
   }
 

@@ -16,6 +16,7 @@ import {
   searchedTextOf,
   sends,
 } from './exchange.ts'
+import { ownPaths } from './confine.ts'
 import { requireMarker } from './failures.ts'
 import { type Frontend, replaceOrigins } from './frontend.ts'
 import { maxRecordedRequests } from './proxy.ts'
@@ -129,6 +130,8 @@ export async function readArchive(file: string, markers: Markers): Promise<Archi
     )
   const entries = parsed.data.log.entries
     .filter(({ request }) => /^(http|ws)s?:/.test(request.url))
+    // The browser may have exported a visit through the proxy.
+    .filter(({ request }) => !Object.values(ownPaths).some((path) => request.url.includes(path)))
     .toSorted((left, right) => Date.parse(left.startedDateTime) - Date.parse(right.startedDateTime))
   const urlOf = ({ request }: Entry): URL => new URL(request.url)
   const saves: Entry[] = []

@@ -21,6 +21,8 @@ import { Inputs } from './inputs.ts'
 import { findSources, isIdName, isPasswordName, isUuid, looksRandom } from './values.ts'
 
 const maxCompletionSteps = 3
+/** A page may poll one URL with a changing parameter. */
+const maxPagesPerShape = 5
 /** Matches a date in a URL. Such a permalink is not usable as a read, because it would find only that day's items. */
 const date = /\b20\d\d[/-][01]\d\b/
 const loginWord = /(log|sign)[-_]?(in|on)|auth|session|token/i
@@ -214,10 +216,11 @@ export function findComparablePages(recording: Recording, write: Exchange): read
   const pages = recording.exchanges
     .filter(({ method, origin, response }) => method === 'GET' && origin === write.origin && response.status === 200)
     .filter(({ response }) => !isScript(response.headers['content-type'] ?? ''))
-    .filter(
-      (exchange) => isComparable(exchange.path) && !loginWord.test(pathOnly(exchange)) && !date.test(exchange.path),
-    )
-  return distinct(pages, actionOf).toReversed()
+    .filter((exchange) => isComparable(exchange.path) && !loginWord.test(pathOnly(exchange)))
+  const byPath = [...Map.groupBy(pages, ({ path }) => path).values()].map(([first]) => first!)
+  const byShape = Map.groupBy(byPath, (page) => `${shapeOf(page.path)} ${actionOf(page)}`)
+  const kept = new Set([...byShape.values()].flatMap((alike) => alike.slice(0, maxPagesPerShape)))
+  return byPath.filter((page) => kept.has(page)).toReversed()
 }
 
 /** The pages and queries that a logged-in user can repeat in a new world, which lacks the saved item. */

@@ -130,7 +130,9 @@ export const pagesSurvive: Rule = {
   judge(drill) {
     const count = countCompared(drill)
     const subject = count === 1 ? 'the one compared page still works' : `all ${count} compared pages still work`
-    return passUnless(findProblems(drill), subject)
+    const { failedPages = [] } = drill.context.record.evidence.appState!
+    const omission = `. ${formatCount(failedPages.length, 'stated page')} did not work even before, such as ${quoteOutput(failedPages[0] ?? '')}`
+    return passUnless(findProblems(drill), failedPages.length === 0 ? subject : subject + omission)
   },
 }
 

@@ -163,6 +163,8 @@ export const appStateEvidence = z.object({
   droppedPages: z.array(droppedPage).readonly().optional(),
   /** The pages were collected from the drill's origin until this time, before the load. */
   collectedMs: z.number().optional(),
+  /** The stated pages that did not work even before the move. */
+  failedPages: z.array(z.string()).readonly().optional(),
   /** True if the app was too slow, or limited the request rate, to collect all pages that it links to. */
   isCutShort: z.boolean().optional(),
   /** Only records of 0.1.0 have the next two keys. These tables were too large for all their rows to be compared. */

@@ -52,7 +52,8 @@ void test('a visit to Gitea gives an update through the proxy, and the same writ
   // The browser leaves the page after the save, so the HAR file may lack the response with the issue's ID.
   const readWrite = (): unknown => {
     const { write } = (parse(app.read('firedrill.yaml')) as { workload: { write: object } }).workload
-    return { ...write, id: undefined }
+    // The setup of the first recording has taken a placeholder's name.
+    return JSON.stringify({ ...write, id: undefined }).replaceAll(/csrf\d/g, 'csrf')
   }
   const output = await app.record(saveGiteaIssue, 'visit.har')
   assert.match(output, /issues\/\{id\}\/title.*\{update\}/s)
