@@ -8,6 +8,7 @@ import {
   pathOnly,
   type Recording,
   redirectOf,
+  sends,
   sendsMarker,
   urlPartsOf,
 } from './exchange.ts'
@@ -72,10 +73,12 @@ export function findChanges(recording: Recording, write: Exchange, ofWrite: read
   const login = findLogin(recording, write)
   const isLogin = (exchange: Exchange): boolean => exchange.path === login?.path && sendsPassword(recording, exchange)
   const creators = ofWrite.filter(isChange)
+  // A random ID also counts inside a longer text, such as a link.
+  const randomIds = creators.flatMap((creator) => createdIdsOf(recording, creator))
   function concernsItem(change: Exchange): boolean {
     const earlier = creators.filter((creator) => exchanges.indexOf(creator) < exchanges.indexOf(change))
     const sendsId = idsIn(change).some((sent) => earlier.some((creator) => findCreatedId(recording, creator, sent)))
-    return sendsId || sendsMarker(change, recording)
+    return sendsId || randomIds.some(({ value }) => sends(change, value)) || sendsMarker(change, recording)
   }
   const changes = exchanges.filter(
     (exchange) => isChange(exchange) && !isLogin(exchange) && !ofWrite.includes(exchange),

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isOfWorker } from '#schema/load/uses.ts'
 import type { TrialReply } from '#schema/load/trial.ts'
-import { formatList } from '#schema/values.ts'
+import { formatFirstFew, formatList } from '#schema/values.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { nameRequests } from '#compose/search/find-requests.ts'
 import { calleesOf } from '#compose/search/request-traffic.ts'
@@ -55,7 +55,7 @@ export interface Derived {
 }
 
 /** The limits on the candidates to try. A trial that fails can take 10 s. */
-const limits = { writes: 4, steps: 6, reads: 4, updates: 3, pages: 40, pagesMs: 60_000, compared: 80 }
+const limits = { writes: 4, steps: 6, reads: 4, updates: 3, pages: 40, pagesMs: 60_000, compared: 80, named: 3 }
 /** How long the tables are watched after a write. */
 const lateMs = { withWorker: 10_000, withoutWorker: 2000 }
 const effectWithin = '30s'
@@ -71,6 +71,7 @@ class Derivation {
   readonly #dropped: string[] = []
   /** The changes that the replay lacks. */
   readonly #omitted = new Set<Exchange>()
+  readonly #droppedReads = new Set<Exchange>()
   /** The data at the start, after the first write, and after the last trial of a draft. */
   readonly #data: StoredData[] = []
   #project: Project
@@ -258,6 +259,7 @@ class Derivation {
     let reason = problem!.kind === 'update' ? 'changed nothing that a read shows' : 'did not show a new item'
     if (status === null || status >= 400) reason = status === null ? 'got no response' : `got status ${status}`
     if (isChange(exchange)) this.#omitted.add(exchange)
+    else this.#droppedReads.add(exchange)
     this.#dropped.push(`${describeExchange(exchange)} was left out, because it ${reason} in the replay.`)
   }
 
@@ -353,13 +355,24 @@ class Derivation {
         throw new EditNeeded(explainFailure(recording, { choices: proven, draft, reply }, this.#failedSteps))
       working = (await replayer.findWorkingPages(draft)) ?? []
     }
-    return {
-      ...proven,
-      pages: working
-        .slice(0, limits.compared)
-        .toSorted()
-        .flatMap((path) => pages.get(path) ?? []),
-    }
+    const kept = working
+      .slice(0, limits.compared)
+      .toSorted()
+      .flatMap((path) => pages.get(path) ?? [])
+    const complete = { ...proven, pages: kept }
+    this.#nameUnusedFiles(complete)
+    return complete
+  }
+
+  /** A user expects a drill to compare the pictures and downloads that they have opened. */
+  #nameUnusedFiles({ write, read, reads = {}, pages = [] }: Choices): void {
+    const used = [read ?? [], Object.values(reads).map(({ exchange }) => exchange), pages].flat().map(pathOnly)
+    const unused = findComparablePages(this.#options.recording, write).filter(
+      (page) => isDownload(page) && !used.includes(pathOnly(page)) && !this.#droppedReads.has(page),
+    )
+    const names = [...new Set(unused.map(describeExchange))]
+    if (names.length > 0)
+      this.#dropped.push(`The pages to compare lack ${formatFirstFew(names, limits.named)}, which you have opened.`)
   }
 
   async #addRequests(proven: Choices) {

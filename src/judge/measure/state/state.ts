@@ -51,7 +51,13 @@ function measureMove(comparison: StateComparison, next: StateComparison | undefi
   const hasDoubt = isUnexplained && history.lostMarkers.length === 0
   // Likewise, a step that the recovery plan lacks is a better explanation than any file that stayed behind.
   const withoutStep = items.filter(({ assessment }) => assessment.missingStep !== undefined)
-  const candidates = withoutStep.length > 0 ? withoutStep : leftBehind
+  // So is a lost volume, compared with the temporary files of the same service.
+  const hasLostVolume = ({ service }: AssessedItem): boolean =>
+    leftBehind.some(
+      (other) => other.service === service && other.place === 'volume' && other.assessment.state === 'lost',
+    )
+  const isLikely = (item: AssessedItem): boolean => item.assessment.state !== 'incidental' || !hasLostVolume(item)
+  const candidates = withoutStep.length > 0 ? withoutStep : leftBehind.filter(isLikely)
   const suspected = hasDoubt ? candidates.filter((item) => !needed.includes(item)) : []
   return { ...comparison, items, isConclusive, broken, unanswered, loggedOut, leftBehind, needed, suspected }
 }
