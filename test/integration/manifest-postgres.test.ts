@@ -139,7 +139,7 @@ test('manifests of Postgres', async (context) => {
     await sql(a, 'CREATE TABLE issues (id serial); CREATE TABLE files (id int GENERATED ALWAYS AS IDENTITY)')
     await spreadCounters(a)
     await sql(a, 'INSERT INTO issues DEFAULT VALUES; INSERT INTO files DEFAULT VALUES')
-    assert.ok(Number(await shell(a, 'psql -qAtXc "SELECT abs(issues.id - files.id) FROM issues, files"')) >= 1000)
+    assert.ok(Number(await shell(a, 'psql -qAtXc "SELECT abs((TABLE issues) - (TABLE files))"')) >= 1000)
   })
 
   await context.test('an ordinary account and a stopped server are errors', async () => {

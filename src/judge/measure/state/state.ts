@@ -51,11 +51,11 @@ function measureMove(comparison: StateComparison, next: StateComparison | undefi
   const hasDoubt = isUnexplained && history.lostMarkers.length === 0
   // Likewise, a step that the recovery plan lacks is a better explanation than any file that stayed behind.
   const withoutStep = items.filter(({ assessment }) => assessment.missingStep !== undefined)
-  // So is a lost volume, compared with the temporary files of the same service.
-  const hasLostVolume = ({ service }: AssessedItem): boolean =>
-    leftBehind.some(
-      (other) => other.service === service && other.place === 'volume' && other.assessment.state === 'lost',
-    )
+  // So is a lost volume, compared with the temporary files of the same service, unless it explains only other pages.
+  const lostVolumes = leftBehind.filter(
+    (item) => item.place === 'volume' && item.assessment.state === 'lost' && !needed.includes(item),
+  )
+  const hasLostVolume = ({ service }: AssessedItem): boolean => lostVolumes.some((other) => other.service === service)
   const isLikely = (item: AssessedItem): boolean => item.assessment.state !== 'incidental' || !hasLostVolume(item)
   const candidates = withoutStep.length > 0 ? withoutStep : leftBehind.filter(isLikely)
   const suspected = hasDoubt ? candidates.filter((item) => !needed.includes(item)) : []
