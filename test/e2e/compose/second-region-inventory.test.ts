@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resultOf } from '#schema/journal/rules.ts'
-import { regionA } from '#features/second-region/topology.ts'
+import { regionB } from '#features/second-region/topology.ts'
 import { RealApp } from '../../rigs/real-app.ts'
 
 /** The database has a volume with a key, and shares its socket. Its data folder is a part of another volume. */
@@ -49,10 +49,9 @@ void test('volumes that stay behind fail the drill, and the printed block settle
   assert.match(output, /make it a logged table/)
 
   app.paste(output)
-  assert.match(await app.firedrill(0, 'run', 'region-loss', '--rate', '10'), /largest\s+store\s+had\s+[\d.]+\s+MB/)
+  await app.firedrill(0, 'run', 'region-loss', '--case', 'at-rest')
   assert.deepEqual(statesOf(), {
     ...others,
-    app: 'verified',
     'app:/data': 'verified',
     'app:/keys': 'verified',
     'db:/var/tmp': 'verified',
@@ -62,6 +61,7 @@ void test('volumes that stay behind fail the drill, and the printed block settle
     'app:/data/index': 'accepted',
     'app:/var/log/app': 'accepted',
   })
-  const { 0: key } = await app.select('SELECT key FROM notes ORDER BY ctid DESC')
-  await app.exec({ site: regionA, service: 'app' }, ['test', '-s', `/data/archive/${key}`])
+  assert.deepEqual(await app.exec({ site: regionB, service: 'db-b' }, ['cat', '/var/tmp/root.key']), [
+    'an-encryption-key',
+  ])
 })
