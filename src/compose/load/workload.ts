@@ -26,6 +26,7 @@ import { embedTlsFiles } from './tls-files.ts'
 import { type DependencySettings, type TopologySettings, activeSettingsOf } from './topology-schema.ts'
 import { hostNamesIn, withCounterparts } from './workload-hosts.ts'
 import type { ComposeTopology, Instance, ManagedStore } from '../topology.ts'
+import { describeWrite } from './write-facts.ts'
 
 interface Context {
   readonly file: SourceFile
@@ -401,12 +402,6 @@ function findAppOrigin(context: Context, driver: DriverSettings): Pick<ComposeTo
   return { appOrigin: url.origin }
 }
 
-function findWriteHosts(drivers: readonly DriverSettings[]): Pick<ComposeTopology, 'writeHosts'> {
-  const requests = drivers.flatMap((driver) => (driver.kind === 'http' ? driver.write : []))
-  const hosts = new Set(requests.map(({ url }) => new URL(splitUrl(url)[0]).hostname))
-  return hosts.size === 0 ? {} : { writeHosts: [...hosts] }
-}
-
 function refuseUnknownPrimary(file: SourceFile): never {
   return reject(
     file,
@@ -505,7 +500,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...capabilitiesOf(context.settings, driver),
     ...findEntryPoints(context, layout.regions),
     ...findAppOrigin(context, first!),
-    ...findWriteHosts(drivers),
+    ...describeWrite(drivers),
     ...describeEffect(first),
     ...(drivers.some(hasVerify) && { hasVerify: true }),
     ...(first!.kind === 'http' && first!.tables && { hasTables: true }),

@@ -12,6 +12,7 @@ import { requireNoSecrets, saveWorkload } from './save.ts'
 const draft = {
   setup: [],
   ofWrite: [],
+  obtainsNumber: false,
   workload: { write: { post: 'http://app/notes', form: { title: '{key}', pin: '${APP_PASSWORD}' } } },
   variables: { APP_PASSWORD: 'hunter 2$' },
   secrets: ['hunter 2$'],

@@ -114,8 +114,16 @@ function describeRetried(retries: readonly RetriedWrite[], side: 'lacked' | 'lac
   return `${formatCount(retries.length, 'failed write')} left rows behind, but did not reach ${places}`
 }
 
+/**
+ * A write of several changes may have ended between two of them. Its retry begins with the first, which an app may rightly
+ * refuse to repeat, whereas a user would continue with the next.
+ */
+const mayBeInterrupted = ({ isSplit, outcome, lacks }: RetriedWrite): boolean =>
+  isSplit === true && outcome !== 'ok' && lacks.length > 0
+
 function judgeRetries({ context: { record } }: Drill): readonly Outcome[] {
-  const incomplete = record.finalReads.retries?.filter(({ lacks }) => lacks.length > 0) ?? []
+  const incomplete =
+    record.finalReads.retries?.filter((retry) => retry.lacks.length > 0 && !mayBeInterrupted(retry)) ?? []
   const answered = incomplete.find(({ status }) => status !== null && status !== tooManyRequests)
   const example = answered ?? incomplete[0]
   if (example === undefined) return []
@@ -180,7 +188,11 @@ export const partialFailedWrites: Rule = finding({
   presentation: { isShownOnce: true },
   notApplicable: ({ context }) => (context.tables?.verified.length ? null : 'no table keeps every key'),
   find({ context: { record } }) {
-    const completed = record.finalReads.retries?.filter(({ lacks }) => lacks.length === 0) ?? []
+    const { retries = [] } = record.finalReads
+    const interrupted = retries.filter(mayBeInterrupted)
+    if (interrupted.length > 0)
+      return `${describeRetried(interrupted, 'lacks')}. The write has several requests, so the fault may have come between two of them. The app refused to start over (${describeReply(interrupted[0]!)}).`
+    const completed = retries.filter(({ lacks }) => lacks.length === 0)
     if (completed.length === 0) return null
     return `${describeRetried(completed, 'lacked')}. A retry completed ${itOrThem(completed.length)}, but not every user retries.`
   },

@@ -129,7 +129,13 @@ export async function retryPartialWrites(load: DataSetLoad, context: Context): P
     await waitUntil(poll, withinMs, signal, note, intervalMs)
     return partial.map(({ key }, index) => {
       const { id: _id, ...reply } = replies[index]!
-      return { ...reply, key, lacked: lacked.get(key)!, lacks: lacks.get(key) ?? [] }
+      return {
+        ...reply,
+        key,
+        lacked: lacked.get(key)!,
+        lacks: lacks.get(key) ?? [],
+        isSplit: world.topology.hasSplitWrite,
+      }
     })
   })
 }

@@ -89,5 +89,7 @@ export const retriedWrite = itemWriteReply.omit({ id: true }).extend({
   /** The places that lacked the write before its retry, and those that lack it at the end. */
   lacked: z.array(z.string()).readonly(),
   lacks: z.array(z.string()).readonly(),
+  /** Set if the write consists of several changes. */
+  isSplit: z.literal(true).optional(),
 })
 export type RetriedWrite = z.infer<typeof retriedWrite>

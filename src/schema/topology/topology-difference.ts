@@ -43,6 +43,7 @@ const workloadFacts = [
   'requests',
   'pages',
   'writeHosts',
+  'hasSplitWrite',
   'effect',
   'entryPoints',
   'appOrigin',

@@ -51,6 +51,8 @@ export type Topology = Layout &
     setupGaps?: readonly string[] | undefined
     /** The containers that may be workers. Only the traffic of a running world shows whether they are. */
     possibleWorkers?: readonly string[] | undefined
+    /** Set if a write consists of several changes, so that a fault can end it between two of them. */
+    hasSplitWrite?: true | undefined
     /** The services that receive the writes of an HTTP workload. */
     writeHosts?: readonly string[] | undefined
     /** The requests of a compose stack's HTTP workload, including `write` and `read`. */
