@@ -52,3 +52,10 @@ export function withHiddenValues(file: SourceFile, values: readonly string[], pu
       file.describe('message' in problem ? { ...problem, message: hide(problem.message) } : problem),
   }
 }
+
+/** Hides each whole value in a message about a compose setting, such as an image or a capability. */
+export function withoutWholeValues(message: string, values: readonly string[], publicText: string): string {
+  const hidden = values.filter((value) => value.length >= shortestEmbeddedWord && !publicText.includes(value))
+  const longestFirst = hidden.toSorted((left, right) => right.length - left.length)
+  return longestFirst.reduce((text, value) => text.replaceAll(new RegExp(RegExp.escape(value), 'gi'), '***'), message)
+}

@@ -4,7 +4,7 @@ import { stringsIn } from '#util/json-strings.ts'
 import { redactor } from '#util/secrets.ts'
 import { type ConfigResult, readConfig } from './compose-config.ts'
 import { type ComposeProject, type ComposeService, replicaCount } from './compose-model.ts'
-import { reasonWithoutValues, refuseEnvFile } from './env-errors.ts'
+import { reasonWithoutValues, refuseEnvFile, withoutWholeValues } from './env-errors.ts'
 import { readOptionalFile } from './expansion.ts'
 import { findSourceSecrets } from './secrets.ts'
 import { reject, type Variables } from './source-file.ts'
@@ -51,8 +51,11 @@ export async function readOutline(paths: readonly string[], environment: Variabl
     .filter(([, service]) => replicaCount(service) !== 0)
     .toSorted(([left], [right]) => sources.serviceNames.indexOf(left) - sources.serviceNames.indexOf(right))
   const name = basename(dirname(paths[0]!)).toLowerCase()
+  const fromEnvFile = sources.variables.flatMap((variable) => (variable in environment ? [] : (values[variable] ?? [])))
   return {
     ...sources,
+    describe: (service, path, message) =>
+      sources.describe(service, path, withoutWholeValues(message, fromEnvFile, writtenText(sources))),
     values,
     unset: findUnset(stderr, sources, values),
     builders: Object.fromEntries(enabled.filter(([, { build }]) => build !== undefined)),

@@ -123,3 +123,13 @@ test('the dry run has the treatment and size of each mount', async (context) => 
     ],
   )
 })
+
+test('an error about a setting does not quote its value from .env', async (context) => {
+  const compose = `${threeDatabases}    cap_add: ['\${CAPABILITY}']`
+  const files = { 'docker-compose.yml': compose, 'topology.yaml': threeRegions, '.env': 'CAPABILITY=planted_4kq9' }
+  await assert.rejects(composeStack.load!(join(writeProject(context, files), 'topology.yaml'), []), (error: Error) => {
+    assert.match(error.message, /cap_add.*\*{3}/s)
+    assert.doesNotMatch(error.message, /4kq9/i)
+    return true
+  })
+})
