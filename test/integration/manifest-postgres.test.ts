@@ -5,6 +5,7 @@ import { compareStores } from '#compose/state/manifest/stores.ts'
 import { spreadCounters } from '#databases/postgres/counters.ts'
 import type { ReplicaServer } from '#databases/replication.ts'
 import { listDifferences, openManifests } from '../rigs/manifests.ts'
+import { run } from '../rigs/run-program.ts'
 import { docker } from '../rigs/run-program.ts'
 import { buildPostgresImage } from '../rigs/second-region-postgres.ts'
 import { loginTo, runCommand, runScript, startReplicaPair } from '../rigs/second-region-replicas.ts'
@@ -40,8 +41,12 @@ const schema = String.raw`
   CREATE TABLE items (order_id int CONSTRAINT ordered REFERENCES orders);
   SELECT lo_from_bytea(7000, 'a file');`
 
-const shell = ({ run }: ReplicaServer, script: string, ...argv: readonly string[]) =>
-  run(['bash', '-o', 'pipefail', '-ec', script, ...argv], { PGUSER: 'first', PGPASSWORD: 'secret', PGDATABASE: 'app' })
+const shell = (server: ReplicaServer, script: string, ...argv: readonly string[]) =>
+  server.run(['bash', '-o', 'pipefail', '-ec', script, ...argv], {
+    PGUSER: 'first',
+    PGPASSWORD: 'secret',
+    PGDATABASE: 'app',
+  })
 const sql = (server: ReplicaServer, text: string) => shell(server, 'psql -qX -c "$0"', text)
 
 test('manifests of Postgres', async (context) => {
@@ -80,6 +85,10 @@ test('manifests of Postgres', async (context) => {
     await sql(b, "ALTER ROLE first PASSWORD 'secret'")
     await shell(b, `${recreate}; pg_dump -h "$0" -Fc | pg_restore -d app`, a.host)
     assert.deepEqual(await differencesOf(b), [])
+  })
+
+  await context.test('a restored materialized view is named as recomputed', async () => {
+    assert.deepEqual((await compareStores(original, await manifests.ofStore(b.host, url))).recomputed, ['snapshot'])
   })
 
   await context.test('each omission of a dump is named', async () => {
@@ -140,6 +149,18 @@ test('manifests of Postgres', async (context) => {
     await spreadCounters(a)
     await sql(a, 'INSERT INTO issues DEFAULT VALUES; INSERT INTO files DEFAULT VALUES')
     assert.ok(Number(await shell(a, 'psql -qAtXc "SELECT abs((TABLE issues) - (TABLE files))"')) >= 1000)
+  })
+
+  await context.test('a logical replication slot that is gone is named', async () => {
+    await sql(a, 'ALTER SYSTEM SET wal_level = logical')
+    await run('docker', 'stop', a.host)
+    await pair.start(a)
+    await sql(a, "SELECT pg_create_logical_replication_slot('changes', 'pgoutput')")
+    const withSlot = await manifests.ofStore(a.host, url)
+    await sql(a, "SELECT pg_drop_replication_slot('changes')")
+    assert.deepEqual(await listDifferences(withSlot, await manifests.ofStore(a.host, url)), [
+      'changes: logical replication slot changes missing',
+    ])
   })
 
   await context.test('an ordinary account and a stopped server are errors', async () => {

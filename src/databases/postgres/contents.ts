@@ -48,6 +48,7 @@ type Heading =
   | readonly [kind: 'sequence', id: string, tableId: string, table: string, column: string, isAhead: boolean]
   | readonly [kind: 'counter', id: string, name: string, position: string]
   | readonly [kind: 'disabled', schema: string, table: string, constraint: string, name: string]
+  | readonly [kind: 'slot', name: string, plugin: string]
   | readonly [kind: 'time' | 'job', seconds: number | null]
 
 /** An index belongs to its table, and so does a sequence that a column owns. */
@@ -121,6 +122,11 @@ const listDisabledKeys = `
   WHERE contype = 'f' AND EXISTS (
     SELECT FROM pg_trigger WHERE tgconstraint = pg_constraint.oid AND tgenabled IN ('D', 'R'));`
 
+/** Neither a dump nor an ordinary replica has these slots, without which their consumers miss changes. */
+const listSlots = `
+  SELECT ${headingOf("'slot'", 'slot_name', 'plugin')} FROM pg_replication_slots
+  WHERE database = current_database() AND NOT temporary;`
+
 const printTime = `SELECT ${headingOf("'time'", 'extract(epoch FROM clock_timestamp())')};`
 const printLastJob = String.raw`
   SELECT $$SELECT ${headingOf("'job'", 'extract(epoch FROM max(coalesce(end_time, start_time)))')} FROM cron.job_run_details$$
@@ -134,6 +140,7 @@ const listRows = [
   checkSequences,
   listCounters,
   listDisabledKeys,
+  listSlots,
   printLastJob,
   printTime,
 ]
@@ -199,6 +206,14 @@ async function listDatabase(server: ListedServer, database: string, qualifier: s
         const [, schema, table, constraint, name] = heading
         const id = JSON.stringify([database, schema, 'FK CONSTRAINT', `${table} ${constraint}`])
         contents.define({ id, label: `constraint ${constraint} on ${nameOf(name)}`, name: nameOf(name) }, 'disabled')
+        break
+      }
+      case 'slot': {
+        const [, name, plugin] = heading
+        contents.define(
+          { id: `${idOf(name)} slot`, label: `logical replication slot ${name}`, name: nameOf(name) },
+          plugin,
+        )
         break
       }
       case 'time':

@@ -149,6 +149,17 @@ function describeUncomparedRows({ partialTables = [], busyTables = [] }: AppStat
   ].flatMap((sentence) => sentence || [])
 }
 
+function describeRecomputedViews({ appState, stateAtRest }: Drill['context']['record']['evidence']): readonly string[] {
+  const holders = [stateAtRest, appState]
+    .flatMap((state) => state?.comparisons ?? [])
+    .flatMap(({ atRest }) => atRest?.afterMove ?? [])
+  const names = [...new Set(holders.flatMap(({ store }) => store?.recomputed ?? []))]
+  if (names.length === 0) return []
+  return [
+    `The rows of ${formatFirstFew(names, maxNamed)} were not compared, because a restore refreshes each materialized view`,
+  ]
+}
+
 const maxDetails = 12
 
 function describeOpenRows(rows: readonly StateRow[]): readonly string[] {
@@ -195,7 +206,10 @@ const partsSurvive: Rule = {
     const count = `${verified.length} of ${formatCount(parts.length, 'part')} ${wasOrWere(verified.length)} verified`
     const summary =
       accepted.length === 0 ? count : `${count}, and the topology accepts the loss of ${nameAll(itemsOf(accepted))}`
-    return pass([summary, ...describeUncomparedRows(drill.context.record.evidence.appState!)].join('. '))
+    const { evidence } = drill.context.record
+    return pass(
+      [summary, ...describeUncomparedRows(evidence.appState!), ...describeRecomputedViews(evidence)].join('. '),
+    )
   },
 }
 

@@ -32,6 +32,8 @@ export const comparedStore = z.object({
   definitionCount: z.int(),
   /** Those that differ, apart from the definitions of a table that one manifest lacks. */
   definitions: z.array(changedDefinition).readonly(),
+  /** The materialized views whose rows were computed again, and so were not compared. */
+  recomputed: z.array(z.string()).readonly().optional(),
   /** Set if the server ran a scheduled job of its own between the start of one manifest and the end of the other. */
   hasRunOwnJobs: z.boolean().optional(),
 })

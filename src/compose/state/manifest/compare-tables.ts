@@ -12,6 +12,10 @@ type Manifests = readonly [before: StoreManifest, after: StoreManifest]
 /** The digests that are compared in memory at one time. They take about 20 MB. */
 const partitionLength = 400_000
 
+/** Whether a restore has computed the rows again, so that they cannot be compared. */
+export const isRecomputed = (before: StoreManifest, after: StoreManifest, { id }: StoredTable): boolean =>
+  before.tables.get(id)?.origin !== after.tables.get(id)?.origin
+
 /** Divides the digests of both manifests by their values, so that equal ones are in the same partition. */
 async function* partition(manifests: Manifests, { id, unit }: StoredTable): AsyncGenerator<Partition> {
   const [before, after] = manifests
@@ -89,8 +93,7 @@ async function compareKeys(manifests: Manifests, table: StoredTable): Promise<Co
 export async function compareTables(before: StoreManifest, after: StoreManifest): Promise<readonly ComparedTable[]> {
   const compared: ComparedTable[] = []
   for (const table of new Map([...after.tables, ...before.tables]).values()) {
-    const isRecomputed = before.tables.get(table.id)?.origin !== after.tables.get(table.id)?.origin
-    if (isRecomputed) continue
+    if (isRecomputed(before, after, table)) continue
     const compare = table.unit === 'key' ? compareKeys : compareRows
     compared.push(await compare([before, after], table))
   }

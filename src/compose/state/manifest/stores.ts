@@ -8,7 +8,7 @@ import { lastLines } from '#util/child-process.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { throwIfInterrupted } from '#util/wait.ts'
 import type { ComposeWorld } from '../../health.ts'
-import { compareTables } from './compare-tables.ts'
+import { compareTables, isRecomputed } from './compare-tables.ts'
 import { splitRecords } from './records.ts'
 import { type DefinitionDigest, StoreManifest } from './store-manifest.ts'
 
@@ -98,6 +98,8 @@ export async function compareStores(before: StoreManifest, after: StoreManifest)
     definitionCount: before.definitions.size,
     definitions: compareDefinitions(before, after),
   }
+  const recomputed = [...after.tables.values()].filter((table) => isRecomputed(before, after, table))
+  if (recomputed.length > 0) compared.recomputed = recomputed.map(({ name }) => name)
   if (Math.max(before.lastJobMs, after.lastJobMs) >= Math.min(before.startMs, after.startMs))
     compared.hasRunOwnJobs = true
   return compared

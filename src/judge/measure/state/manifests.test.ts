@@ -132,3 +132,12 @@ void test('equal manifests of a switchover do not excuse a file that the load ha
   const lacking = copied(uploads)
   assert.equal(resultOf(judgeSwitchover(holders(), [database, lacking]), 'parts-survive').status, 'fail')
 })
+
+test('a pass names the materialized views whose rows were not compared', () => {
+  const { status, reason } = resultOf(
+    measure(recordAtRest({ afterMove: holders({ recomputed: ['revenue'] }) })),
+    'parts-survive',
+  )
+  assert.equal(status, 'pass')
+  assert.match(reason, /The rows of revenue were not compared/)
+})
