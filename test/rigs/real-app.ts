@@ -91,7 +91,7 @@ export class RealApp {
 
   /** Returns the output. */
   async firedrill(expectedExitCodes: number | number[], command: string, ...options: string[]): Promise<string> {
-    if (!['init', 'plan'].includes(command))
+    if (!['init', 'plan', 'report'].includes(command))
       options.splice(options.includes('--') ? options.indexOf('--') : Infinity, 0, '--world', this.#world)
     if (['up', 'run', 'map'].includes(command)) options.push('--no-dashboard')
     const { exitCode, stdout, stderr } = await runProcess([process.execPath, this.#program, command, ...options], {

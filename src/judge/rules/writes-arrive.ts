@@ -93,8 +93,11 @@ function judgePath(drill: Drill, path: PathResult): readonly Outcome[] {
   const updates = writesIn(waits).filter(isUpdate)
   const lagMs = latest(waits.map(({ write, absentMs }) => absentMs - write.doneMs))
   const lag = lagMs > 0 ? `, after up to ${formatMs(lagMs)}` : ''
-  if (updates.length > 0) return [pass(`${name} showed all ${formatCount(updates.length, 'update')}${lag}`)]
-  return path.name === 'read' ? [] : [pass(`${name} showed all ${formatCount(waits.length, 'write')}${lag}`)]
+  const { length: lostCount } = path.unreplicated
+  const apart = lostCount === 0 ? '' : `, but not the ${formatCount(lostCount, 'write')} that it lost in the fault`
+  if (updates.length === 0 && path.name === 'read') return []
+  const shown = updates.length > 0 ? formatCount(updates.length, 'update') : formatCount(waits.length, 'write')
+  return [pass(`${name} showed ${lostCount === 0 ? 'all ' : ''}${shown}${lag}${apart}`)]
 }
 
 /** The drill ends with the update of a new item if the last update had failed. */
@@ -118,8 +121,10 @@ function describeRetried(retries: readonly RetriedWrite[], side: 'lacked' | 'lac
  * A write of several changes may have ended between two of them. Its retry begins with the first, which an app may rightly
  * refuse to repeat, whereas a user would continue with the next.
  */
-const mayBeInterrupted = ({ isSplit, outcome, lacks }: RetriedWrite): boolean =>
-  isSplit === true && outcome !== 'ok' && lacks.length > 0
+function mayBeInterrupted({ isSplit, outcome, status, lacks }: RetriedWrite): boolean {
+  const isRefused = outcome !== 'ok' && status !== null && status < 500 && status !== tooManyRequests
+  return isSplit === true && isRefused && lacks.length > 0
+}
 
 function judgeRetries({ context: { record } }: Drill): readonly Outcome[] {
   const incomplete =

@@ -61,6 +61,7 @@ void test("a team's plan begins with its alert, counts each write without a row 
   context.diagnostic(`the alert fired after ${alertMs} ms, and the measured detection is ${detectionMs} ms`)
   assert.ok(Math.abs(alertMs - detectionMs) <= 2000)
   for (const rule of ['alert-fires', 'plan-works']) assert.equal(resultOf(journal, rule).status, 'pass', rule)
+  assert.match(await app.firedrill(0, 'report'), /largest\s+store\s+had\s+[\d.]+\s+MB/)
   const page = app.read('drills/latest/recovery-plan.md')
   assert.match(page, /AppDown.*Run our promotion\n\n```sh\ndocker exec .*psql -h localhost -U notes -c /s)
   assert.equal(page.match(/\*\*Time:\*\* \d/g)?.length, page.match(/^### /gm)!.length, page)
