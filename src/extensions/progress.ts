@@ -2,6 +2,7 @@
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import type { Drill } from '#judge/measure/measure.ts'
 import type { DrillLines } from '#schema/record/drill-lines.ts'
+import type { TimeSpent } from '#schema/record/time-spent.ts'
 import type { CaseResult } from '#schema/journal/journal.ts'
 
 export interface StepStatus {
@@ -37,6 +38,8 @@ export interface Progress {
   readonly display?: LoadDisplay
   /** Runs `work` as one visible step; a note replaces the previous one. The display polls `readStatus`. */
   step<Result>(title: string, work: (note: Note) => Promise<Result>, readStatus?: () => StepStatus): Promise<Result>
+  /** Returns the time of each step since the previous call. */
+  readonly takeTimeSpent?: (() => TimeSpent) | undefined
   /** Prints a message that stays visible. */
   announce?(text: string): void
   /** Called before the steps of a case that runs. `position` counts from 1 to `count`, among those that run. */

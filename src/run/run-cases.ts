@@ -109,7 +109,8 @@ function freshWorldOf({ withFreshWorld, world, loaded, seed, progress, signal }:
         loaded: { name: 'fresh-world', file: loaded.file, runbook },
         drillsFolder,
         seed,
-        progress,
+        // This time belongs to the case that needs the fresh world.
+        progress: { ...progress, takeTimeSpent: undefined },
         approve: null,
         signal,
       }),

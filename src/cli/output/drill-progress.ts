@@ -2,7 +2,7 @@
 import type { Progress } from '#extensions/progress.ts'
 import { renderResultLine } from '#report/terminal/summary.ts'
 import { describeDuration } from '#plan/cases/estimate.ts'
-import { enterScope, printNotice, printProgress, showStep } from '#world/host/progress.ts'
+import { enterScope, phaseClock, printNotice, printProgress, showStep } from '#world/host/progress.ts'
 import { screenOf } from '#world/host/terminal.ts'
 import { describeStep } from './live-line.ts'
 
@@ -11,6 +11,7 @@ let caseScope: Disposable | undefined
 export const drillProgress: Progress = {
   step: (title, work, readStatus) =>
     showStep(title, work, { describe: readStatus && ((name, note) => describeStep(name, note, readStatus())) }),
+  takeTimeSpent: () => phaseClock.take(),
   announce: printNotice,
   casesPlanned(cases) {
     const estimate = describeDuration(cases)

@@ -3,6 +3,7 @@
 import { type CaseResult, exitCodes, type Journal, outageMsOf } from '#schema/journal/journal.ts'
 import type { ObjectiveSource } from '#schema/runbook/objective-source.ts'
 import { resultOf, type RuleResult, worstStatus } from '#schema/journal/rules.ts'
+import { totalTimeSpent } from '#schema/record/time-spent.ts'
 import { verdictOf } from '../rules/apply.ts'
 import { type AddedResults, withFeatureKeys } from './results.ts'
 import { pagesSurvive } from '../rules/state.ts'
@@ -95,6 +96,7 @@ export function journalOfCases(
   const whole = {
     ...worst,
     ...(merged?.state && { state: merged.state }),
+    ...(worst.timeSpent && { timeSpent: totalTimeSpent(journals.map(({ timeSpent = [] }) => timeSpent)) }),
     drill,
     verdict,
     exitCode: exitCodes[verdict],

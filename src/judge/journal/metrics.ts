@@ -192,6 +192,7 @@ export function reportDetails(metrics: Drill, reasons: Reasons) {
     startedAt: record.startedAt,
     originNs: record.originNs.toString(),
     durationMs: sinceMs(record.originNs, record.endNs),
+    ...(record.evidence.timeSpent && { timeSpent: record.evidence.timeSpent }),
     topology: { ...record.runbook.topology },
     objectiveSources: record.runbook.objectiveSources ?? [],
     thresholds: { ...thresholds, windowMs: policy.windowMs },

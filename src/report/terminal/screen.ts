@@ -9,6 +9,7 @@ import type { DiagnosisSummary } from '../content/diagnosis.ts'
 import { itemRows, renderRows, renderVerdict, type Row } from '../content/rows.ts'
 import { sectionsOf } from '../content/sections.ts'
 import { statusOf } from '../overview.ts'
+import { timeSpentLines } from './time-spent.ts'
 
 const minLabelWidth = 17
 
@@ -48,6 +49,7 @@ export function renderTerminalReport(
     lines.push(...diagnoses.flatMap((diagnosis) => diagnosisLines(diagnosis, screen)))
     lines.push(...tables.flatMap((table) => tableLines(table, screen.columns)).map(sanitizeLine))
   }
+  if (journal.timeSpent !== undefined) lines.push(...timeSpentLines(journal.timeSpent, screen.columns), '')
   const report = { label: 'Report', text: `${displayPath(folder)}/report.html`, isCommand: true }
   return [...lines, ...renderRows([report], screen, minLabelWidth), ''].join('\n')
 }

@@ -61,7 +61,9 @@ export async function assembleRecord(
     appExits,
     stateAtRest: options.case?.stateAtRest,
   }
-  const recordsOf = () => dataSetRecordsOf(run, outcome.finalStates, { ...evidence, ...options.freshWorld?.evidence })
+  const recordsOf = (added?: Evidence) =>
+    dataSetRecordsOf(run, outcome.finalStates, { ...evidence, ...options.freshWorld?.evidence, ...added })
   await options.freshWorld?.observeIfNeeded({ ...shared, ...recordsOf()[0]! })
-  return { shared, dataSets: recordsOf(), evidence }
+  const timeSpent = options.progress.takeTimeSpent?.().map((spent) => ({ ...spent, phase: redact(spent.phase) }))
+  return { shared, dataSets: recordsOf({ timeSpent }), evidence }
 }

@@ -1,5 +1,6 @@
 // The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
+import { timeSpent } from '../record/time-spent.ts'
 import { appRestart } from '#schema/record/evidence.ts'
 import { stackFacts } from '#schema/record/stack-facts.ts'
 import { calibration } from '../runbook/calibration.ts'
@@ -526,6 +527,8 @@ const dataSetJournal = z.object({
   /** The world's monotonic clock at `startedAt`, for converting timestamps to wall-clock time. */
   originNs: z.string().optional(),
   durationMs: z.number(),
+  /** In a journal with cases, the sum of all cases. */
+  timeSpent: timeSpent.optional(),
   /** The durations in the topology are in ms. */
   topology: anyTopology,
   thresholds: z.object({ successRate: z.number(), p99Ms: z.number(), windowMs: z.number() }),

@@ -10,6 +10,7 @@ import { connectionCount } from './connections.ts'
 import { loginEvidence } from './logins.ts'
 import { healthyPeriod, serviceEvidence } from './service-recovery.ts'
 import { subscriberList } from './subscriptions.ts'
+import { timeSpent } from './time-spent.ts'
 import { callerTraffic } from './traffic.ts'
 
 const texts = z.array(z.string()).readonly()
@@ -122,6 +123,7 @@ export const evidence = z.object({
   readFailures: z.array(failure).readonly().optional(),
   permanentHealErrors: texts.optional(),
   restarts: z.array(appRestart).readonly().optional(),
+  timeSpent: timeSpent.optional(),
   /** The apps that exited on their own, from the end of the previous case until that of this one. In ms from the origin. */
   appExits: z
     .array(z.object({ container: z.string(), atMs: z.number() }))

@@ -3,6 +3,7 @@
 // nothing else has been printed for a while.
 import { sanitizeLine, toLogEntry } from '#schema/names.ts'
 import { repeat, type Repetition } from '#util/repeat.ts'
+import { PhaseClock } from './time-spent.ts'
 import { formatMessage, messageScreen, paint, screenOf } from './terminal.ts'
 
 export type ProgressCallback = (text: string) => void
@@ -24,6 +25,8 @@ const maxSilenceMs = 10_000
 const spinner = '⠋⠙⠸⠴⠦⠇'
 const eraseLine = '\r\u001B[K'
 
+/** Every step is a phase. */
+export const phaseClock = new PhaseClock()
 /** The running steps. The one that began or reported something most recently comes last. */
 const running = new Set<RunningStep>()
 const scopes = new Set<{ readonly label: string }>()
@@ -117,6 +120,7 @@ export async function showStep<Result>(
   const { redact = (text) => text } = options
   const step: RunningStep = { ...options, title, note: '', startedMs: performance.now() }
   running.add(step)
+  using _phase = phaseClock.begin(title)
   if (isVerbose && !canRedraw()) printProgress(toLogEntry(`❯ ${title}`))
   timer ??= repeat({ everyMs: refreshMs, unref: true, immediate: canRedraw() }, refresh)
   try {
