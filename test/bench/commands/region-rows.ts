@@ -1,5 +1,6 @@
 // The rows of an app's `region-loss`, and of the commands that follow it.
 import { parseDocument } from 'yaml'
+import { exitCodes } from '#schema/journal/journal.ts'
 import type { App } from './apps.ts'
 import type { Side } from './checkout.ts'
 import type { Timing } from './results.ts'
@@ -39,7 +40,8 @@ export function regionSeries(app: App): readonly ProjectSeries[] {
   /** Leaves a world with its snapshot and a known rate, as a user has who repeats a drill. */
   async function warmUp(context: ProjectContext): Promise<void> {
     await fixTopology(context)
-    await timeCommand(context.project, ['run', 'region-loss'])
+    // One disturbed drill must not lose all rows. Each of them checks its own verdict.
+    await context.project.start('run', 'region-loss').exitsWith(exitCodes.pass, exitCodes.unknown)
   }
 
   async function repeat({ project, once }: ProjectContext, ...options: readonly string[]): Promise<Timing> {
