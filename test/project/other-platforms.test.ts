@@ -13,7 +13,7 @@ import { dockerPackages } from '#world/host/platform.ts'
 
 const uname = (system: string, cpu: string): string => `[ "$1" = -s ] && echo ${system} || echo ${cpu}`
 const npm = (platform: string): string =>
-  `[ "$1" != config ] || exec echo npm/10.9.0 node/v22.0.0 ${platform} workspaces/false; echo "stub npm $*"; exit 1`
+  `[ "$1" != config ] || exec echo npm/10.9.0 node/v22.0.0 ${platform} workspaces/false; echo "stub npm $*" >&2; exit 1`
 
 /** Runs the launcher of a new checkout, and returns its messages. Every case ends with exit code 3. */
 async function launch(context: TestContext, stubs: Readonly<Record<string, string>>): Promise<string> {
@@ -35,7 +35,7 @@ for (const [system, cpu, nodePackage] of [
   test(`on ${system} ${cpu}, the launcher announces and requests ${nodePackage}, and quotes npm`, async (context) => {
     const output = await launch(context, { uname: uname(system, cpu), npm: npm(`${system.toLowerCase()} x64`) })
     assert.match(output, /^firedrill: first run: firedrill will install .*\nfiredrill: installing Node .* into \//)
-    assert.match(output, new RegExp(`stub npm install .*--force .*${nodePackage}@`))
+    assert.match(output, new RegExp(`stub npm pack .*${nodePackage}@`))
   })
 
 test('the launcher refuses Git Bash and 32-bit ARM', async (context) => {

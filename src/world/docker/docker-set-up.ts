@@ -12,6 +12,13 @@ import { aptInstall, dockerPackages } from '../host/platform.ts'
 
 const pidFile = '/var/run/docker.pid'
 const answerTimeoutMs = 60_000
+/** Translations and AppStream data can triple the time of `apt-get update`. The machine keeps those that it has. */
+const onlyPackageIndex = [
+  '--no-list-cleanup',
+  '-oAcquire::Languages=none',
+  '-oAcquire::IndexTargets::deb::DEP-11::DefaultEnabled=false',
+  '-opkgCacheFile::Generate=false',
+]
 
 export function findProgram(name: string): string | null {
   for (const folder of ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']) {
@@ -43,7 +50,7 @@ export async function installPackages(names: readonly string[], log: (line: stri
   const startedMs = performance.now()
   const environment = { ...loadHostConfig().environment, DEBIAN_FRONTEND: 'noninteractive' }
   for (const argv of [
-    ['apt-get', '-o', 'Acquire::Retries=3', 'update'],
+    ['apt-get', '-o', 'Acquire::Retries=3', 'update', ...onlyPackageIndex],
     ['apt-get', '-o', 'Acquire::Retries=3', 'install', '-y', '--no-install-recommends', '--no-upgrade', ...names],
   ] as const) {
     const ended = await runProcess([...argv], { environment })
