@@ -14,7 +14,7 @@ const builtBase = 'firedrill-base:trixie'
 const asDebiansImage = [
   '--dpkgopt=force-unsafe-io',
   '--aptopt=Acquire::Languages "none"',
-  '--customize-hook=rm -rf "$1"/usr/share/locale/* "$1"/usr/share/man/*/* "$1"/usr/share/doc/*/*.gz',
+  '--customize-hook=rm -rf "$1"/usr/share/locale/* "$1"/usr/share/man/*/* "$1"/usr/share/doc/*/*.gz "$1"/var/cache/apt/*.bin',
   `--customize-hook=echo 'APT::Keep-Downloaded-Packages "false"; Dir::Cache::srcpkgcache ""; Dir::Cache::pkgcache "";' > "$1/etc/apt/apt.conf.d/docker-clean"`,
 ]
 /** Without root, mmdebstrap needs newuidmap to map subordinate user IDs; see user_namespaces(7). */
