@@ -8,7 +8,7 @@ FROM ${RUNTIME}
 RUN unpack-packages openssl \
  && install -d -o nobody /var/lib/firedrill/objects
 COPY --from=versity /usr/local/bin/versitygw /usr/local/bin/
-COPY .firedrill/artifacts/objects /firedrill/services/objects
+ADD .firedrill/artifacts/objects/packages.tar /firedrill/services/objects
 COPY src/schema /firedrill/src/schema
 COPY src/util /firedrill/src/util
 COPY services/shared /firedrill/services/shared

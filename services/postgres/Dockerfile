@@ -8,13 +8,9 @@ RUN unpack-packages --without '.*perl.*|postgresql.*-common.*|libllvm.*|libz3.*|
  && ln -s /usr/lib/postgresql/17/bin/* /usr/local/bin/ \
  && useradd --system --home-dir /var/lib/postgresql postgres \
  && install -d -o postgres -g postgres /var/lib/postgresql /var/run/postgresql
-COPY services/postgres/postgresql.conf services/postgres/schema.sql services/postgres/make-template.sh /etc/firedrill/
+COPY services/postgres/postgresql.conf services/postgres/schema.sql services/postgres/make-template.sh services/postgres/standalone.sh /etc/firedrill/
 RUN setpriv --reuid=postgres --regid=postgres --init-groups sh /etc/firedrill/make-template.sh /var/lib/postgresql/template
-COPY services/postgres/standalone.sh /etc/firedrill/
-COPY src/schema /firedrill/src/schema
-COPY src/util /firedrill/src/util
-COPY src/databases/etcd/client.ts /firedrill/src/databases/etcd/
-COPY services/shared /firedrill/services/shared
-COPY orchestrator /firedrill/orchestrator
+# Sources: src/schema src/util src/databases/etcd/client.ts services/shared orchestrator
+COPY . /firedrill/
 RUN node build/bundle.ts orchestrator/agent/main.ts
 CMD ["node", "orchestrator/agent/main.cjs"]

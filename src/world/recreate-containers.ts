@@ -13,7 +13,7 @@ import { ensureCompose, freeProjectName, saveComposeFile, savedComposePath } fro
 import type { Engine } from './docker/docker-engine.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { imageId } from './images/base.ts'
-import { buildImages } from './images/build-images.ts'
+import { buildImages, requiredImages } from './images/build-images.ts'
 import { waitForWan } from './reach-wan.ts'
 import { readTopology, recreateCommand } from './topology-environment.ts'
 import { isUnfinished } from './unfinished.ts'
@@ -170,7 +170,7 @@ async function prepareForCompose(docker: Dockerode, topology: Topology, all: rea
 
 /** Rebuilds missing images. @returns false if the current sources do not produce `tag` */
 async function ensureImages({ engine, config }: RecreateOptions, topology: Topology, tag: string): Promise<boolean> {
-  const names = ['node', ...imagesOf(topology)]
+  const names = requiredImages(imagesOf(topology))
   const imageIds = await Promise.all(names.map((name) => imageId(engine.docker, `firedrill-${name}:${tag}`)))
   return !imageIds.includes(null) || (await buildImages(engine, config, names)).tag === tag
 }

@@ -67,7 +67,8 @@ export async function runTests(names: readonly string[], { shard, totals }: Test
   const options = { cwd: checkout, logFile, isShard, totalsFile: totals, fileLimitMs, startWithinMs }
   if (suite === 'quick') printNotice('this is the quick suite; "./firedrill test rest" runs the other tests of CI')
   if (!needsDocker) return runTestGroups([unit.plain, unit.generated], options)
-  const images = suite === 'quick' ? shippedImages(false) : [...shippedImages(false), 'disks', 'clock', 'downloader']
+  const images =
+    suite === 'quick' ? shippedImages(false) : [...shippedImages(false), 'node', 'disks', 'clock', 'downloader']
   return withImages(unit, plan, images, options)
 }
 

@@ -2,16 +2,18 @@
 // lock files), and this machine's CA bundle.
 import { createHash } from 'node:crypto'
 import { chmod, copyFile, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
-import { globSync, readFileSync, unlinkSync } from 'node:fs'
-import { join } from 'node:path'
+import { createWriteStream, globSync, readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { getCACertificates } from 'node:tls'
+import { pack } from 'tar-fs'
 import type { HostConfig } from '#util/config.ts'
 import { removeChild, tryReadFile } from '#util/files.ts'
 import { lastLines, runProcess } from '#util/child-process.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { artifactsFolder, checkout, npmCommand } from '../host/checkout.ts'
 import { isAlive } from '../host/process-lock.ts'
-import { artifactStamp } from './context.ts'
+import { artifactStamp, normalizeHeader } from './context.ts'
 import { downloadJars } from './jars.ts'
 
 export interface ArtifactRequest {
@@ -47,18 +49,23 @@ async function fetchJars(name: string, lockFile: string, { config, note, signal 
 }
 
 /**
- * Type declarations and source maps are deleted. They are half of all files, and Docker's time to copy depends on the
- * number of files.
+ * Type declarations, source maps and the packages' own tests and docs. They are most of the files, and Docker's time to
+ * extract an archive depends on their number.
  */
-const unusedAtRunTime = /\.([cm]?ts|map)$/
+const unusedAtRunTime = /\.([cm]?ts|map)$|^node_modules\/(\.bin|node-linux-\w+|[^@/]+\/(test|docs))$/
+/** One archive reaches Docker much faster than thousands of files. */
+const packagesArchive = 'packages.tar'
 
-/** Installs the locked packages of a folder for Linux. If Node is one of them, only its executable is kept, as `node`. */
+/**
+ * Installs the locked packages of a folder for Linux, and packs them. If Node is one of them, only its executable is
+ * kept, as `node`.
+ */
 async function installPackages(name: string, source: string, request: ArtifactRequest): Promise<void> {
   const { arch, config, note, signal } = request
   const cpu = arch === 'amd64' || arch === 'x86_64' ? 'x64' : 'arm64'
   const manifest = join(checkout, source)
   const files = ['package.json', 'package-lock.json']
-  const content = hashOf([cpu, ...files.map((file) => readFileSync(join(manifest, file), 'utf8'))])
+  const content = hashOf([packagesArchive, cpu, ...files.map((file) => readFileSync(join(manifest, file), 'utf8'))])
   await makeOnce(name, content, async (folder) => {
     for (const file of files) await copyFile(join(manifest, file), join(folder, file))
     note('installing npm packages')
@@ -83,14 +90,15 @@ async function installPackages(name: string, source: string, request: ArtifactRe
       throw new EnvironmentError(
         `npm could not install the packages for the images: ${lastLines(ended.stderr, 1)}; check that the npm registry can be reached, then run the same command again`,
       )
-    const modules = join(folder, 'node_modules')
-    if (name === 'runtime') await rename(join(modules, `node-linux-${cpu}`, 'bin', 'node'), join(folder, 'node'))
-    for (const entry of await readdir(modules))
-      if (entry.startsWith('node-linux-') || entry === '.bin')
-        await rm(join(modules, entry), { recursive: true, force: true })
-    for (const entry of await readdir(modules, { recursive: true, withFileTypes: true }))
-      if (entry.isFile() && unusedAtRunTime.test(entry.name)) unlinkSync(join(entry.parentPath, entry.name))
-    for (const file of files) await rm(join(folder, file))
+    const entries = ['node_modules']
+    if (name === 'runtime') {
+      await rename(join(folder, 'node_modules', `node-linux-${cpu}`, 'bin', 'node'), join(folder, 'node'))
+      entries.push('node')
+    }
+    const ignore = (path: string): boolean => unusedAtRunTime.test(relative(folder, path))
+    const archive = pack(folder, { entries: [...entries], ignore, map: normalizeHeader })
+    await pipeline(archive, createWriteStream(join(folder, packagesArchive)), { signal })
+    for (const entry of [...entries, ...files]) await rm(join(folder, entry), { recursive: true })
   })
 }
 

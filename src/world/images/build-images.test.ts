@@ -7,6 +7,10 @@ test('a stack needs only its own images, the node image and their parents', () =
   assert.deepEqual(requiredImages(['kafka']), ['debian', 'runtime', 'node', 'java', 'kafka'])
 })
 
+test('an image with its own testbed replaces the node image', () => {
+  assert.deepEqual(requiredImages(['services']), ['debian', 'runtime', 'services'])
+})
+
 test('only a clock variant needs the clock library', () => {
   assert.deepEqual(requiredImages(['clock-pod']), ['debian', 'runtime', 'node', 'pod', 'clock', 'clock-pod'])
 })

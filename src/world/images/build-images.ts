@@ -45,16 +45,20 @@ function contextOf(name: string): BuildContext {
   return readContext(checkout, dockerfile)
 }
 
-/** Adds `node`, which has the testbed, and all parent images. Parents come before their children. */
+export const testbedImages = [...dockerfiles.keys()].filter((name) => contextOf(name).hasTestbed)
+
+/** Adds all parent images, and `node` unless another image has the testbed. Parents come before their children. */
 export function requiredImages(names: readonly string[]): readonly string[] {
   const lineage = (name: string): readonly string[] => [
     ...contextOf(name).bases.flatMap((parent) => (parent === 'BASE' ? [] : lineage(parentOf(name, parent)))),
     name,
   ]
-  return [...new Set(['node', ...names].flatMap(lineage))]
+  const named = names.flatMap(lineage)
+  const testbed = named.some((name) => testbedImages.includes(name)) ? [] : lineage('node')
+  return [...new Set([...testbed, ...named])]
 }
 
-export const imageNames = requiredImages([...dockerfiles.keys()].toSorted())
+export const imageNames = requiredImages(['node', ...[...dockerfiles.keys()].toSorted()])
 
 /**
  * A hash of the sources of all images, whether or not they are built, because the tag must not depend on the topology.
@@ -70,8 +74,6 @@ export function publishedTag(): string {
   const locks = globSync('{services,src/containers}/**/{jars.lock,package-lock.json}', { cwd: checkout })
   return `source-${sourceTag([], [...dockerfiles.values(), ...locks].toSorted())}`
 }
-
-const contentLabel = 'firedrill.content'
 
 export interface BuiltImages {
   /** Hash of the sources, used as a common tag for all images. */
@@ -136,7 +138,7 @@ class ImageBuild {
     )
     for (const [origin, images] of Map.groupBy(results, (image) => image.origin))
       if (origin !== 'up to date') printNotice(`images ${origin}: ${images.map(({ name }) => name).join(', ')}`)
-    const tag = sourceTag([(await this.image('node', () => {})).content])
+    const tag = sourceTag([(await this.image('runtime', () => {})).content])
     for (const { name, id } of results) {
       const image = this.engine.docker.getImage(id)
       for (const alias of ['latest', tag]) await image.tag({ repo: `firedrill-${name}`, tag: alias })
@@ -223,7 +225,6 @@ class ImageBuild {
       ...this.sources(),
       t: contentReference(name, content),
       dockerfile: context.dockerfile,
-      labels: { [contentLabel]: content },
     }
     const legacySettings = { ...settings, ...this.options, buildargs: { ...settings.buildargs, ...parents } }
     const pack = () => packContext(checkout, artifactsFolder, context)

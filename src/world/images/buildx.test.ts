@@ -31,7 +31,6 @@ async function buildWith(script: string, error: Error = refusal): Promise<readon
       t: 'pod:1',
       dockerfile: 'Dockerfile',
       buildargs: { http_proxy: 'http://a:swordfish@proxy' },
-      labels: { content: '1' },
     },
     parents: { DEBIAN: 'sha256:1' },
     signal: AbortSignal.any([]),
@@ -43,7 +42,7 @@ test("buildx receives the files, the engine and the parent's stable tag, and no 
   assert.deepEqual(await buildWith('cat Dockerfile; echo "$DOCKER_HOST $http_proxy"; echo "$*"'), [
     'FROM scratch',
     'unix:///engine.sock http://a:swordfish@proxy',
-    'buildx build --builder=default --progress=plain --tag=pod:1 --file=Dockerfile --build-arg=DEBIAN=firedrill-debian:content-1 --build-arg=http_proxy --label=content=1 .',
+    'buildx build --builder=default --progress=plain --tag=pod:1 --file=Dockerfile --build-arg=DEBIAN=firedrill-debian:content-1 --build-arg=http_proxy .',
   ])
 })
 

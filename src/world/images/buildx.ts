@@ -15,7 +15,6 @@ interface BuildSettings {
   readonly t: string
   readonly dockerfile: string
   readonly buildargs: Readonly<Record<string, string>>
-  readonly labels: Readonly<Record<string, string>>
   readonly networkmode?: 'host'
 }
 
@@ -47,7 +46,6 @@ async function runBuildx(request: BuildxRequest): Promise<ProcessResult> {
   }
   // A proxy's URL may contain a password, so the values are passed in the environment.
   for (const argument of Object.keys(settings.buildargs)) options.push(`--build-arg=${argument}`)
-  for (const [label, value] of Object.entries(settings.labels)) options.push(`--label=${label}=${value}`)
   if (settings.networkmode !== undefined) options.push(`--network=${settings.networkmode}`)
   const environment = { ...(await composeEnvironment(config.environment, engine.endpoint)), ...settings.buildargs }
   return await runProcess(['docker', 'buildx', 'build', ...options, '.'], {

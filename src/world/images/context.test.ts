@@ -47,6 +47,12 @@ test('sources, bases and artifacts are read from the Dockerfile', (context) => {
   assert.deepEqual(artifactsOf(read), ['runtime'])
 })
 
+test('a copy of the whole context includes only the listed sources', (context) => {
+  const root = makeCheckout(context)
+  write(root, 'Dockerfile', 'FROM debian\n# Sources: schemas package.json\n# Sources: services/kafka\nCOPY . /app/\n')
+  assert.deepEqual(readContext(root, 'Dockerfile').sources, ['package.json', 'schemas', 'services/kafka'])
+})
+
 test('the hash depends only on the inputs of the build', (context) => {
   const root = makeCheckout(context)
   const before = hashOf(root)

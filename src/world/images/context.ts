@@ -15,6 +15,8 @@ export interface BuildContext {
   readonly published?: string | undefined
   /** From the line `# Has a clock variant.`: the image `clock-NAME` is this one with the library of `clock-skew`. */
   readonly hasClockVariant: boolean
+  /** From the line `# Has the testbed.`: the image has the WAN and the load client. */
+  readonly hasTestbed: boolean
 }
 
 /** File in an artifact's folder with the hash of the artifact's inputs. It represents the artifact in an image's hash. */
@@ -24,7 +26,8 @@ const packing = 'modes 755 and 644'
 export const artifactPattern = /^\.firedrill\/artifacts\/([^/]+)/
 
 /**
- * Reads the names of ARG and the sources of COPY (not those from other stages).
+ * Reads the names of ARG and the sources of COPY and ADD (not those from other stages). `COPY . FOLDER` copies the paths in the
+ * lines `# Sources: PATH...`. It keeps their layout, for which Docker would otherwise need one step per folder.
  * @param root the checkout
  */
 export function readContext(root: string, dockerfile: string): BuildContext {
@@ -35,13 +38,15 @@ export function readContext(root: string, dockerfile: string): BuildContext {
     const words = line.trim().split(/\s+/)
     const keyword = words[0]?.toUpperCase()
     if (keyword === 'ARG') bases.add(words[1]?.split('=')[0] ?? '')
-    if (keyword !== 'COPY' || words.some((word) => word.startsWith('--from='))) continue
-    const operands = words.slice(1).filter((word) => !word.startsWith('--'))
-    for (const source of operands.slice(0, -1)) sources.add(source.replace(/^\.?\//, '').replace(/\/$/, ''))
+    if (line.startsWith('# Sources: ')) for (const source of words.slice(2)) sources.add(source)
+    if ((keyword !== 'COPY' && keyword !== 'ADD') || words.some((word) => word.startsWith('--from='))) continue
+    const operands = words.slice(1, -1).filter((word) => !word.startsWith('--') && word !== '.')
+    for (const source of operands) sources.add(source.replace(/^\.?\//, '').replace(/\/$/, ''))
   }
   const published = /^# Published as (\S+)$/m.exec(text)?.[1]
   const hasClockVariant = /^# Has a clock variant\.$/m.test(text)
-  return { dockerfile, sources: [...sources].sort(), bases: [...bases], published, hasClockVariant }
+  const hasTestbed = /^# Has the testbed\.$/m.test(text)
+  return { dockerfile, sources: [...sources].sort(), bases: [...bases], published, hasClockVariant, hasTestbed }
 }
 
 /** Names of the artifacts that must exist before the build. */
@@ -95,7 +100,7 @@ export function packContext(root: string, artifacts: string, context: BuildConte
   return stream as unknown as NodeJS.ReadableStream
 }
 
-function normalizeHeader(header: Headers): Headers {
+export function normalizeHeader(header: Headers): Headers {
   return { ...header, uid: 0, gid: 0, mtime: new Date(0), mode: isExecutable(header.mode) ? 0o755 : 0o644 }
 }
 

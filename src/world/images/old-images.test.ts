@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import type Dockerode from 'dockerode'
-import { imageNames } from './build-images.ts'
+import { imageNames, testbedImages } from './build-images.ts'
 import { type FiredrillImage, removeOldImages, selectExpiredImages } from './old-images.ts'
 
 // Use a private build lock, because real images may be building at the same time.
@@ -77,7 +77,7 @@ function states(...hours: readonly number[]): FakeImage[] {
   const state = (hour: number) => hour.toString(16).padStart(12, '0')
   const usedAt = (hour: number) => new Date(nowMs - hour * hourMs).toISOString()
   const shared = imageNames
-    .filter((name) => name !== 'node')
+    .filter((name) => !testbedImages.includes(name))
     .map((name) => ({
       id: name,
       tags: [`firedrill-${name}:content-1`, ...hours.map((hour) => `firedrill-${name}:${state(hour)}`)],
@@ -128,7 +128,7 @@ test('keeps the images of a world without containers, because heal needs them', 
   const images = states(2, 3, 4, 5, 6)
   assert.equal(await removeOldImages(fakeDocker(images, []), new Set(), nowMs, worlds), 1)
   const left = images.flatMap(({ tags }) => tags)
-  assert.equal(left.filter((tag) => tag.endsWith(':000000000006')).length, imageNames.length)
+  assert.equal(left.filter((tag) => tag.endsWith(':000000000006')).length, states(6).length)
   assert.equal(left.filter((tag) => tag.endsWith(':000000000005')).length, 0)
 })
 

@@ -4,7 +4,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { machineFolder, worldsFolder } from '../host/checkout.ts'
 import { waitForLock } from '../host/process-lock.ts'
-import { imageNames } from './build-images.ts'
+import { imageNames, testbedImages } from './build-images.ts'
 import { ignoreStatus } from '../docker/docker-client.ts'
 import type Dockerode from 'dockerode'
 
@@ -114,12 +114,12 @@ async function oldStages(docker: Dockerode): Promise<readonly string[]> {
   return newestFirst.slice(1).map((image) => image.Id)
 }
 
-/** Returns the tags of source versions whose node image, which every world needs, is missing. */
+/** Returns the tags of source versions that have no image with the testbed, which every world needs. */
 async function brokenStates(docker: Dockerode): Promise<readonly string[]> {
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? [])
   const states = new Set(tags.flatMap((tag) => /^firedrill-[a-z-]+:([0-9a-f]{12})$/.exec(tag)?.[1] ?? []))
   return [...states]
-    .filter((state) => !tags.includes(`firedrill-node:${state}`))
+    .filter((state) => !testbedImages.some((name) => tags.includes(`firedrill-${name}:${state}`)))
     .flatMap((state) => tags.filter((tag) => /^firedrill-[a-z-]+:/.test(tag) && tag.endsWith(`:${state}`)))
 }
 

@@ -3,7 +3,7 @@ ARG DEBIAN=firedrill-debian
 FROM ${DEBIAN}
 WORKDIR /firedrill
 ENV NODE_ENV=production
-COPY .firedrill/artifacts/runtime /firedrill
+ADD .firedrill/artifacts/runtime/packages.tar /firedrill
 COPY src/containers/images/runtime/package.json /firedrill/
 COPY src/containers/images/runtime/bundle.ts src/containers/images/runtime/script.ts src/containers/images/runtime/load.cjs /firedrill/build/
 RUN unpack-packages iproute2 && ln -s /firedrill/node /usr/local/bin/

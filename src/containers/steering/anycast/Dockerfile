@@ -6,7 +6,6 @@ RUN unpack-packages --without 'systemd.*|libsystemd-shared' bird2 haproxy tcpdum
  && mkdir -p /run/bird \
  && printf '#!/bin/sh\nexec /usr/bin/tcpdump -Z root "$@"\n' > /usr/local/bin/tcpdump \
  && chmod 755 /usr/local/bin/tcpdump
-COPY src/schema /firedrill/src/schema
-COPY src/util /firedrill/src/util
-COPY src/containers/steering /firedrill/src/containers/steering
+# Sources: src/schema src/util src/containers/steering
+COPY . /firedrill/
 RUN node build/bundle.ts src/containers/steering/anycast/router.ts src/containers/steering/anycast/edge.ts

@@ -5,9 +5,8 @@ FROM ${RUNTIME}
 RUN unpack-packages --without 'libpython.*-(stdlib|minimal)' unbound bind9-dnsutils \
  && printf '#!/bin/sh\ncase "$*" in *@*) ;; *) set -- @127.0.0.1 "$@" ;; esac\nexec /usr/bin/dig "$@"\n' >/usr/local/bin/dig \
  && chmod +x /usr/local/bin/dig
-COPY src/schema /firedrill/src/schema
-COPY src/util /firedrill/src/util
-COPY src/containers/steering /firedrill/src/containers/steering
+# Sources: src/schema src/util src/containers/steering
+COPY . /firedrill/
 RUN node build/bundle.ts src/containers/steering/resolver/main.ts
 USER nobody
 CMD ["node", "src/containers/steering/resolver/main.cjs"]
