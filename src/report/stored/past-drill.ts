@@ -22,7 +22,7 @@ import { importJsx } from '../html/bundle.ts'
 import { type CaseReport, reportInput } from '../report-input.ts'
 import type { SummaryOptions } from '../terminal/summary-options.ts'
 import { writeReport } from '../write-report.ts'
-import { readLines } from './read-lines.ts'
+import { readAllLines, readLines } from './read-lines.ts'
 import { overviewOf } from '../overview.ts'
 
 export const operationsOf = (folder: string): AsyncGenerator<Operation> =>
@@ -30,15 +30,15 @@ export const operationsOf = (folder: string): AsyncGenerator<Operation> =>
 
 export async function readObservations(folder: string): Promise<Omit<RecordLines, 'operations'>> {
   const [events, samples, logs] = await Promise.all([
-    Array.fromAsync(readLines(join(folder, 'timeline.ndjson'), timelineEvent)),
-    Array.fromAsync(readLines(join(folder, 'samples.ndjson'), sample)),
-    Array.fromAsync(readLines(join(folder, 'logs.ndjson'), logLine)),
+    readAllLines(join(folder, 'timeline.ndjson'), timelineEvent),
+    readAllLines(join(folder, 'samples.ndjson'), sample),
+    readAllLines(join(folder, 'logs.ndjson'), logLine),
   ])
   return { events: sortByTime(events), samples, logs }
 }
 
 export async function readLineFiles(folder: string): Promise<RecordLines> {
-  return { ...(await readObservations(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
+  return { ...(await readObservations(folder)), operations: await readAllLines(join(folder, 'ops.ndjson'), operation) }
 }
 
 /**

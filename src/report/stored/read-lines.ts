@@ -37,16 +37,28 @@ async function* textLines(file: string): AsyncGenerator<readonly string[]> {
   yield [rest]
 }
 
-/**
- * Yields each parsed line, or nothing if the file does not exist.
- * @throws EnvironmentError at the first line that is not valid JSON or does not match `shape`
- */
-export async function* readLines<Shape extends z.ZodType>(file: string, shape: Shape): AsyncGenerator<z.infer<Shape>> {
+async function* parsedLines<Shape extends z.ZodType>(file: string, shape: Shape): AsyncGenerator<z.infer<Shape>[]> {
   if (!existsSync(file)) return
   let number = 0
-  for await (const lines of textLines(file))
+  for await (const lines of textLines(file)) {
+    const batch: z.infer<Shape>[] = []
     for (const line of lines) {
       number += 1
-      if (line !== '') yield parseLine(line, `${file}, line ${number}`, shape)
+      if (line !== '') batch.push(parseLine(line, `${file}, line ${number}`, shape))
     }
+    yield batch
+  }
+}
+
+/**
+ * Yields each parsed line, or nothing if the file does not exist.
+ * @throws EnvironmentError if a line is not valid JSON or does not match `shape`
+ */
+export async function* readLines<Shape extends z.ZodType>(file: string, shape: Shape): AsyncGenerator<z.infer<Shape>> {
+  for await (const batch of parsedLines(file, shape)) yield* batch
+}
+
+/** Like `readLines`, but without the cost of several promises per line. */
+export async function readAllLines<Shape extends z.ZodType>(file: string, shape: Shape): Promise<z.infer<Shape>[]> {
+  return (await Array.fromAsync(parsedLines(file, shape))).flat()
 }
