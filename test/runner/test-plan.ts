@@ -32,8 +32,6 @@ const slowest = {
 }
 const isSlow = (file: string): boolean => Object.values(slowest).flat().includes(basename(file, '.test.ts'))
 const slowestFirst = (left: string, right: string): number => Number(isSlow(right)) - Number(isSlow(left))
-/** The unit tests in these folders take longest, and would finish alone unless they started first. */
-const longestBatches = /^(test|src\/(run|containers|cli))\//
 
 export const isLong = (file: string): boolean => file.startsWith('test/long/')
 const kindOf = (file: string): string => /^test\/(?:long\/)?(integration|e2e)\//.exec(file)?.[1] ?? 'unit'
@@ -77,7 +75,7 @@ export function planTests(selectors: readonly string[], files: readonly string[]
   // A file selected by its path may run no drill, and the check fails without one.
   const runsDrills = selectors.some((selector) => e2e.some((file) => suites.get(selector)?.(file) === true))
   return {
-    unit: unit.toSorted((left, right) => Number(longestBatches.test(right)) - Number(longestBatches.test(left))),
+    unit,
     integration: integration.toSorted(slowestFirst),
     worlds: [...worlds.values()].map((world) =>
       world.toSorted((left, right) => slowestFirst(left, right) || (basename(left) < basename(right) ? -1 : 1)),

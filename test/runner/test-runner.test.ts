@@ -58,11 +58,11 @@ void test('a batch reports a failed import, a failed hook and an early exit', as
   const bodies = {
     'batch/import.mjs': `(${plant})()`,
     'batch/hook.mjs': `after(${plant})\n${passes}`,
-    'exit/exits.mjs': 'process.exit(0)',
+    'test/exits.mjs': 'process.exit(0)',
   }
   const { exitCode, stdout } = await runGroups([await groupOf(bodies, { batched: true })])
   assert.equal(exitCode, 1)
-  assert.match(stdout, /✖ batch\/import\.mjs.*\n.*planted[^]*✖ batch\/hook\.mjs.*\n.*planted[^]*✖ .*exit\.mjs/)
+  assert.match(stdout, /✖ .*exits\.mjs[^]*✖ batch\/import\.mjs.*\n.*planted[^]*✖ batch\/hook\.mjs.*\n.*planted/)
 })
 
 void test('.ci/run runs every level whatever the others did, and fails if any failed', async () => {

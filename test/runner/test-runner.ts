@@ -1,7 +1,7 @@
 // Runs groups of test files in sequence with Node's test runner, and reports them as a single run.
 import { appendFile, mkdtemp, mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { dirname, join, relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { run as runFiles } from 'node:test'
 import { loadHostConfig } from '#util/config.ts'
 import { printNotice, printProgress, showStep } from '#world/host/progress.ts'
@@ -103,20 +103,33 @@ export async function runTestGroups(groups: readonly TestGroup[], options: Runne
   return tally.hasPassed && signal?.aborted !== true
 }
 
-/** Batches by the folders of the root and of src/, except that the judge, the features and the stacks are split by area, and the simulator runs apart. */
-function batchOf(file: string): string {
-  const [folder = ''] =
-    /^test\/simulate|^(?:src\/(?:judge\/|features\/)?|shipped-stacks\/(?:reference\/)?)?[^/]+/.exec(dirname(file)) ?? []
-  return folder.replaceAll('/', '-')
-}
+/**
+ * The files that share a process; the first match counts. Each process spends seconds on loading and optimizing the same
+ * modules, so there are few. The longest start first, so that they all finish at about the same time.
+ */
+const batchPatterns = [
+  /^test\/simulate\//,
+  /^src\/features\//,
+  /^test\/corpus\//,
+  /^src\/run\//,
+  /^(chaos|src\/(containers|databases|drivers|observe|schema|util|world))\//,
+  /^src\/(judge|explain)\//,
+  /^test\//,
+  /^src\/(cli|compose)\//,
+  /^(shipped-stacks|services|orchestrator)\//,
+  /^src\/plan\//,
+  /^/,
+]
+const batchOf = (file: string): number => batchPatterns.findIndex((pattern) => pattern.test(file))
 
 /** Writes one entry module per batch into `scratch`, because Node's runner starts a process per file. Returns their paths. */
 async function writeBatches({ files, inBackground }: TestGroup, scratch: string): Promise<readonly string[]> {
   const target = await mkdtemp(join(scratch, 'group-'))
   const prelude = inBackground === true ? "process.getBuiltinModule('os').setPriority(19)\n" : ''
   const loader = JSON.stringify(new URL('./run-batch.ts', import.meta.url))
-  const batches = [...Map.groupBy(files, batchOf)].map(async ([name, batch]) => {
-    const entry = join(target, `${name}.mjs`)
+  const inOrder = files.toSorted((left, right) => batchOf(left) - batchOf(right))
+  const batches = [...Map.groupBy(inOrder, batchOf).values()].map(async (batch) => {
+    const entry = join(target, `batch-from-${batch[0]!.replaceAll('/', '-')}.mjs`)
     await writeFile(entry, `import { runBatch } from ${loader}\n${prelude}await runBatch(${JSON.stringify(batch)})\n`)
     return entry
   })
