@@ -16,6 +16,8 @@ import {
   linksReply,
   type LinksReply,
   renewReply,
+  stateEntries,
+  type StateEntries,
 } from '#schema/world/wan.ts'
 import { type Target, targetName } from '#schema/topology/service.ts'
 import { wanSnapshot, type WanSnapshot } from '#schema/world/wan-snapshot.ts'
@@ -182,6 +184,19 @@ export class WanClient {
   /** Returns and clears the messages stored by `recordHealNotice`. */
   async takeHealNotices(): Promise<readonly string[]> {
     return (await this.#call('POST', '/healed/taken', healedReply)).sentences
+  }
+
+  readState(group: string): Promise<StateEntries> {
+    return this.#call('GET', `/state/${group}`, stateEntries)
+  }
+
+  /** @param changes null deletes an entry */
+  async changeState(group: string, changes: StateEntries): Promise<void> {
+    await this.#call('POST', `/state/${group}`, anything, changes)
+  }
+
+  async forgetState(): Promise<void> {
+    await this.#call('DELETE', '/state', anything)
   }
 
   readHostEstimates(): Promise<z.infer<typeof hostsReply>> {

@@ -16,6 +16,7 @@ import { listenDns } from '../steering/dns/listener.ts'
 import type { DataPlaneStart } from './data-plane.ts'
 import { forwardQuery, maskFor, readSearchDomains } from './host-names.ts'
 import { ThirdParties } from './third-parties.ts'
+import { addStateRoutes } from './drill-state.ts'
 import { createOnce } from './durable.ts'
 import { measureHosts } from './host-estimates.ts'
 import { Ledger } from './ledger.ts'
@@ -100,6 +101,7 @@ async function start(): Promise<void> {
   gateway.get('/hosts', () => ({ atNs: monotonicNs().toString(), hosts: estimates?.() ?? {} }))
   gateway.get('/shared-network', () => config.sharedNetwork)
   thirdParties.addRoutes(gateway)
+  addStateRoutes(gateway, `${stateFolder}/state.json`)
   await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })
   log.info({ outOfBand: interfaces.outOfBand, gatewayPort: ports.gateway }, 'wan is up')
 }

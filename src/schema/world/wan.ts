@@ -175,3 +175,9 @@ export function effectiveLinkSetting(
     (setting) => setting.from === link.from && setting.to === link.to && setting.class === linkClass,
   )
 }
+
+/** GET /state/GROUP. A reset of the world deletes every group. */
+export const stateEntries = z.record(z.string(), z.unknown())
+export type StateEntries = z.infer<typeof stateEntries>
+/** POST /state/GROUP replaces these entries, and deletes those whose value is null. */
+export const stateChanges = stateEntries
