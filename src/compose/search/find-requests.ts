@@ -31,7 +31,7 @@ const limits = { totalMs: 90_000, otherStoresMs: 30_000, varietyMs: 5000, pages:
 const enoughRequests = 4
 /** The repetitions in each round. The long round also reveals a rate limit. */
 const rounds = [3, 120, 3] as const
-const startPollMs = 1000
+const startPollMs = 250
 const healthPath = /health|ready|live|status|ping/i
 
 interface Finding {

@@ -226,9 +226,9 @@ async function refusalOf(world: ComposeWorld, definition: Definition, problem: W
 /**
  * With `starting`, the workload has never worked, and the services may still be starting. With `edited`, it has never
  * worked either, but the services have been running for a while. With `proven`, it has worked before, so a failure may
- * only mean that the stack is still recovering.
+ * only mean that the stack is still recovering. With `delayed`, it has just worked without the WAN's delays.
  */
-type Stage = 'starting' | 'edited' | 'proven'
+type Stage = 'starting' | 'edited' | 'proven' | 'delayed'
 
 /** Returns the key that each client wrote. Without a workload, waits only until the stack is healthy. */
 async function waitUntilUsable(
@@ -238,6 +238,7 @@ async function waitUntilUsable(
   initialStage: Stage,
 ): Promise<Keys> {
   let stage = initialStage
+  const hasWorked = stage === 'proven' || stage === 'delayed'
   let keys: Keys = new Map()
   let failing: { problem: WorkloadProblem; readonly sinceMs: number } | undefined
   let unanswered: WorkloadProblem | undefined
@@ -245,7 +246,7 @@ async function waitUntilUsable(
   const test = async (): Promise<readonly WorkloadProblem[]> => {
     if (definition.settings.workload === undefined) return []
     const result = await untilInterrupted(
-      verifyWorkload(world, { withSetup: true }, definition.topology),
+      verifyWorkload(world, { withSetup: stage !== 'delayed' }, definition.topology),
       options.signal,
     )
     keys = result.keys
@@ -265,11 +266,10 @@ async function waitUntilUsable(
     // Jobs and health checks may still be creating users and tables. A failed role probe may mean a wrong password.
     const isRunning = problems.every(({ isOfContainer }) => isOfContainer !== true)
     const failed = isRunning ? await test() : []
-    const isUnanswered =
-      failed.length > 0 && problems.length === 0 && stage !== 'proven' && hasHttpWorkload(world.topology)
+    const isUnanswered = failed.length > 0 && problems.length === 0 && !hasWorked && hasHttpWorkload(world.topology)
     unanswered = isUnanswered ? await assess(world, definition, failed[0]!, stage) : undefined
     let mistake = [...failed, unanswered].find((problem) => problem?.isPermanent)
-    if (!isRunning && stage !== 'proven') mistake = await findUnmigrated(world, problems)
+    if (!isRunning && !hasWorked) mistake = await findUnmigrated(world, problems)
     if (mistake === undefined) {
       // Keep a container's failure on record, because a service in a crash loop also runs from time to time.
       if (!failing?.problem.isOfContainer) failing = undefined
@@ -400,18 +400,23 @@ export async function finishStartup(
   { definition, isTested }: StartedWorkload,
   options: ReadyOptions,
 ): Promise<readonly Region[]> {
-  await world.wan.removeLinkChange(startupChange)
-  await proveWanPath(world)
-  // With one client, the startup had no delays to remove, so the workload's test is still valid.
-  if (isTested && areasOf(world.topology).length === 1) return servingRegions(world.topology)
   // Restart the `ready-within` deadline, so that the time spent searching for requests does not count against it.
   const later = { ...options, startedMs: performance.now() }
-  const keys = await waitUntilUsable(world, definition, later, 'proven')
+  const hasDelays = areasOf(world.topology).length > 1
+  // This test comes first, because a search of the tables takes dozens of round trips.
+  if (!isTested || hasDelays) await requireSharedKeys(world, definition, later)
+  await world.wan.removeLinkChange(startupChange)
+  await proveWanPath(world)
+  if (hasDelays) await waitUntilUsable(world, definition, later, 'delayed')
+  return servingRegions(world.topology)
+}
+
+async function requireSharedKeys(world: ComposeWorld, definition: Definition, options: ReadyOptions): Promise<void> {
+  const keys = await waitUntilUsable(world, definition, options, 'proven')
   const poll = () => findUnsharedKeys(world, keys)
-  const [unshared] = await waitUntil(poll, remainingMs(definition, later), options.signal, options.note)
+  const [unshared] = await waitUntil(poll, remainingMs(definition, options), options.signal, options.note)
   if (unshared !== undefined) {
     const message = `the clients cannot read each other's keys: after ${definition.settings['ready-within'] / 1000} s, ${unshared}. A read must find any client's key in the store, without state in the driver's memory. If replication takes longer, raise "ready-within".`
     throw new EnvironmentError(definition.file.describe({ path: ['workload'], message }))
   }
-  return servingRegions(world.topology)
 }

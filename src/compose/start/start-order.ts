@@ -1,7 +1,7 @@
 // Starts services in the order of their dependencies where Compose cannot: during `setup`, after a restore or a failover.
 import { type ContainerFacts, targetName } from '#schema/topology/service.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { waitUntil } from '#util/wait.ts'
+import { waitUntil, withTimeout } from '#util/wait.ts'
 import type { Definition } from '../load/definition.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
 import { readListeningPorts } from '../load/ports.ts'
@@ -9,6 +9,8 @@ import { isCommand } from '../load/topology-schema.ts'
 import type { Instance } from '../topology.ts'
 
 const pollIntervalMs = 100
+/** A slower health check continues, and counts once it has passed. */
+const checkMs = 2000
 /** Restarts may repair an exit while another service is starting. After this much longer, they will not. */
 const restartingMs = 15_000
 /** A service without a health check or a port counts as ready at once, and may exit only after it has loaded. */
@@ -24,7 +26,7 @@ export class StartFailed extends EnvironmentError {
   }
 }
 
-function dependenciesOf({ outline }: Definition, source: string) {
+export function dependenciesOf({ outline }: Definition, source: string) {
   return Object.entries(outline.services.get(source)?.depends_on ?? {})
 }
 
@@ -49,13 +51,17 @@ function meets(condition: string, facts: ContainerFacts | undefined): boolean {
   return facts?.state === 'exited' && facts.exitCode === 0
 }
 
-/** Starts each container that has never run, if its dependencies are ready. */
-export async function startWaitingServices(
-  world: ComposeWorld,
-  definition: Definition,
-  containers: readonly ContainerFacts[],
-): Promise<void> {
+/**
+ * Starts each container that has never run, if its dependencies are ready. It first runs the health checks for which
+ * Docker has no result yet.
+ */
+export async function startWaitingServices(world: ComposeWorld, definition: Definition): Promise<void> {
   const { instances } = world.topology
+  let containers = await world.containers()
+  const unchecked = containers.filter(({ state, health }) => state === 'running' && health === 'starting')
+  // A container may exit at any time, which the caller's next listing shows.
+  await Promise.allSettled(unchecked.map((facts) => withTimeout(world.runHealthCheck(facts), checkMs, 'no result')))
+  if (unchecked.length > 0) containers = await world.containers()
   for (const instance of instances) {
     if (instance.isDormant || findContainer(containers, instance)?.state !== 'created') continue
     const isStartable = dependenciesOf(definition, instance.source).every(([name, { condition }]) =>

@@ -25,6 +25,7 @@ import { readListeningPorts } from '../load/ports.ts'
 import { describeAccess, findPrivateKeys } from '../build/private-keys.ts'
 import type { Images } from '../build/images.ts'
 import { runSetup, type SetupResult } from './setup/run-setup.ts'
+import { findHealthDependents, startDependents } from './dependents.ts'
 import { findHeldServices, startWaitingServices } from './start-order.ts'
 import { lacksSchema, migrationHint } from './setup/symptoms.ts'
 import { moreTimeHint, remainingMs } from './start-evidence.ts'
@@ -40,7 +41,8 @@ import {
 /** Compose files are tested without latency, and some fail to start with it. This link change removes the delays. */
 export const startupChange = 'startup'
 const relayStartMs = 30_000
-const pollIntervalMs = 1000
+/** The pause between two polls grows with the wait, because each poll may send requests and logins to the app. */
+const pollPause = { minMs: 200, maxMs: 1000, ratio: 0.1 }
 /** In the WAN container, if the copies of the mounts have other modes or owners than the originals. */
 const accessHintFile = '/var/lib/firedrill/wan/access-hint.txt'
 const accessProblem = /permission denied|EACCES|world access|too open|owned by|owner only|wrong ownership/i
@@ -110,11 +112,16 @@ export async function startStack(
       socket.destroy()
     }
     const held = findHeldServices(definition)
-    const { later = [], active = [] } = Object.groupBy(composeServices(world.topology), (service) =>
-      service.isDormant || includesTarget(held, service) ? 'later' : 'active',
+    const dependents = findHealthDependents(definition).filter(
+      (instance) => !instance.isDormant && !includesTarget(held, instance),
     )
-    await context.up({ services: active.map(composeKey), signal: AbortSignal.any([signal, timeout]) })
+    const { later = [], active = [] } = Object.groupBy(composeServices(world.topology), (service) =>
+      service.isDormant || includesTarget([...held, ...dependents], service) ? 'later' : 'active',
+    )
+    const ended = AbortSignal.any([signal, timeout])
+    await context.up({ services: active.map(composeKey), signal: ended })
     if (later.length > 0) await context.up({ services: later.map(composeKey), start: false })
+    await startDependents(world, definition, dependents, { signal: ended, note: context.note })
   } catch (error) {
     signal.throwIfAborted()
     await refuseExited(world, definition)
@@ -242,12 +249,15 @@ export async function waitUntilResolved(
   let problems: readonly HealthProblem[] = []
   const poll = async (): Promise<readonly string[]> => {
     await refuseExited(world, definition)
-    await startWaitingServices(world, definition, await world.containers())
+    await startWaitingServices(world, definition)
     problems = await findProblems(world)
     return problems.map(({ message }) => message)
   }
   const isHopeless = isNew ? undefined : monitorRivalPrimaries(world)
-  const unmet = await waitUntil(poll, remainingMs(definition, options), signal, note, pollIntervalMs, isHopeless)
+  const beganMs = performance.now()
+  const pauseMs = (): number =>
+    Math.min(pollPause.maxMs, Math.max(pollPause.minMs, pollPause.ratio * (performance.now() - beganMs)))
+  const unmet = await waitUntil(poll, remainingMs(definition, options), signal, note, pauseMs, isHopeless)
   if (unmet.length === 0) return
   if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)
   const remedy = problems.find((problem) => problem.remedy)?.remedy ?? moreTimeHint

@@ -29,7 +29,7 @@ import { startWaitingServices } from '../start-order.ts'
 import { formatResponse } from './symptoms.ts'
 
 const maxOutputLength = 20_000
-const pollIntervalMs = 500
+const pollIntervalMs = 200
 /** How long to wait for the health check of a service that listens. It may pass only after the setup command. */
 const healthGraceMs = 15_000
 /** How long to wait for a container's exit after a command has failed. Docker reports the end of the command first. */
@@ -241,7 +241,7 @@ class Setup {
     const poll = async (): Promise<readonly string[]> => {
       const containers = await this.#world.containers()
       if (await isReady(containers)) return []
-      await startWaitingServices(this.#world, this.#definition, containers)
+      await startWaitingServices(this.#world, this.#definition)
       return [text]
     }
     const { signal, note } = this.#options
