@@ -1,6 +1,6 @@
 import type { CommandContext } from '#extensions/stack.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { sendIfInteractive, stepJsonOption } from './send-step.ts'
 import { hostConfig, print, printNotice, worldOption } from './shared.ts'

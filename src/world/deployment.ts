@@ -70,12 +70,17 @@ export interface ResetSupport<T extends Topology = Topology> {
    * memory, so that a snapshot of the files would lack it, returns a description of that problem.
    */
   stop(world: ContainerWorld<T>, hasWritten: (target: Target) => Promise<boolean>): Promise<string | null>
-  /** Deletes the stack's records of what has happened since the setup. Its containers have been removed. */
-  forget?(world: ContainerWorld<T>): Promise<void>
   /** Whether the world still lacks a standby that `ReadyOptions.withoutStandby` has postponed. */
   lacksStandby?(world: ContainerWorld<T>): Promise<boolean>
-  /** Starts the containers of a restored world, other than its jobs. The pods have just been launched. */
-  start(world: ContainerWorld<T>, signal: AbortSignal, note: (text: string) => void): Promise<void>
+  /** Starts the stopped or restored containers, other than the jobs. Most pods are still running. */
+  start(world: ContainerWorld<T>, options: RestartOptions): Promise<void>
+}
+
+export interface RestartOptions {
+  readonly signal: AbortSignal
+  readonly note: (text: string) => void
+  /** The stack's own containers exist only once this has resolved. */
+  readonly beforeStack: Promise<unknown>
 }
 
 export interface PreparedStack<T extends Topology = Topology> {
@@ -110,6 +115,8 @@ export interface ReadyOptions {
    * restore derives a new one.
    */
   readonly withoutStandby?: boolean
+  /** Set if the stores have just been started with the data of a snapshot. */
+  readonly isFromSnapshot?: boolean
   readonly signal: AbortSignal
   /** Receives the unmet conditions while waiting. */
   readonly note?: (text: string) => void

@@ -3,7 +3,7 @@ import type Dockerode from 'dockerode'
 import { retryUntilSuccess } from '#util/wait.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { wanTarget } from '#schema/topology/service.ts'
-import { openWorldOn } from './docker/docker-world.ts'
+import { openWorldOn } from './docker/open-world.ts'
 import { currentRecreateCommand, findContainer } from './docker/world-containers.ts'
 
 const answersWithinMs = 20_000

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { b } from '#test/fixtures/layouts.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { readLocks } from '#world/locks/lock-state.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'

@@ -25,7 +25,7 @@ import { readComposeRoles } from '#test/unit/roles/compose-roles.ts'
 import { liveResources } from '#test/unit/roles/live-roles.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { readControllersView } from '#shipped-stacks/reference/control/view-world.ts'
 import { asReference, ordersView } from '#shipped-stacks/reference/control/data-set-view.ts'
 

@@ -51,7 +51,7 @@ import { loadHostConfig } from '#util/config.ts'
 import '#cli/register.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { injectFault } from '#chaos/inject.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 const say = (line) => console.log(line)

@@ -1,7 +1,8 @@
 // The world shared by the files of one folder in test/e2e and test/long/e2e. Starting a world takes longer than most tests.
 import assert from 'node:assert/strict'
 import { dockerOf } from '#world/docker/docker-engine.ts'
-import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { removeWorld } from '#world/down.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { firedrill } from './firedrill.ts'

@@ -8,7 +8,7 @@ import {
 import { pause } from '#util/wait.ts'
 import { worldLockedError } from '#world/locks/world-lock.ts'
 import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { describeLockOwner } from '#world/locks/lock-owner.ts'
 import { inspectWorldLock, watchdogActivity } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'

@@ -9,7 +9,8 @@ import { wanTarget } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
-import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { fingerprintLabel } from '#world/docker/testbed.ts'
 import { EditNeeded, EnvironmentError } from '#util/errors.ts'
 import { topologyDifferences, withWorkloadOf } from '#schema/topology/topology-difference.ts'
@@ -90,6 +91,8 @@ export class WorldManager implements AsyncDisposable {
   readonly #options: WorldManagerOptions
   #world: DockerWorld | null = null
   #mayDelete = false
+  /** Set from the creation or the reset of the world until `ready` hands it out. */
+  #isUnused = false
   /** The inputs of the latest start. */
   #prepared: UpOptions['prepared']
 
@@ -116,8 +119,13 @@ export class WorldManager implements AsyncDisposable {
     let watchdog: Promise<void> | undefined
     const startWatchdog = (): Promise<void> => (watchdog ??= ensureWatchdog(this.engine, name, { injects: this.lock }))
     const wantsDashboard = this.#options.dashboard === true
+    const isFirstStart = this.#prepared === undefined
     let earlyDashboard: Promise<unknown> = Promise.resolve()
+    let hasNewContainers = false
     const onContainersStarted = (): void => {
+      hasNewContainers = true
+      // Its error is reported below, where it is awaited.
+      startWatchdog().catch(() => {})
       // After a failure, announceDashboard tries again and reports the error.
       if (wantsDashboard) earlyDashboard = ensureDashboard(name, hostConfig().environment).catch(() => {})
     }
@@ -143,9 +151,11 @@ export class WorldManager implements AsyncDisposable {
       throw error
     })
     this.#mayDelete ||= up.created
+    this.#isUnused = up.created
     this.#prepared = up.prepared
     this.#world = up.world
-    await Promise.all([startWatchdog(), earlyDashboard.then(() => announceDashboard(name, wantsDashboard))])
+    const announce = () => (isFirstStart || hasNewContainers ? announceDashboard(name, wantsDashboard) : undefined)
+    await Promise.all([startWatchdog(), earlyDashboard.then(announce)])
     return up.world
   }
 
@@ -159,7 +169,8 @@ export class WorldManager implements AsyncDisposable {
       ? this.#discardData(topology, { ...options, whyDiscard: leftoverReason })
       : this.start(topology, options))
     const recreate = (why: string): Promise<DockerWorld> => this.recreate(why, topology)
-    return prepareWorld(world, { recreate, progress: drillProgress, signal: this.signal })
+    const preparation = { recreate, isUnused: this.#isUnused, progress: drillProgress, signal: this.signal }
+    return prepareWorld(world, preparation).finally(() => (this.#isUnused = false))
   }
 
   /**
@@ -173,7 +184,7 @@ export class WorldManager implements AsyncDisposable {
       throw new EnvironmentError(
         `world ${this.#options.world} may contain your own data, because "up" or "connect" has used it. To discard that data, add --restore.`,
       )
-    return this.#discardData(topology, { whyDiscard: leftoverReason, wantsSnapshot: true })
+    return this.#discardData(topology, { whyDiscard: leftoverReason, wantsSnapshot: true, prepared: this.#prepared })
   }
 
   /** Prepares the world and runs one drill in it. */

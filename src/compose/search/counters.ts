@@ -13,7 +13,7 @@ interface Destination {
 }
 type Totals = Destination & Record<TrafficCounter, number>
 
-/** The traffic of one replica to one port of another since its pod started. Both ends are named as in `nodeOf`. */
+/** The traffic of one replica to one port of another since the stack started. Both ends are named as in `nodeOf`. */
 export type EdgeTotals = Readonly<Totals & { caller: string; callee: string; isThirdParty?: true }>
 
 /** @param callers by default, all services */

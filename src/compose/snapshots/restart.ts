@@ -1,6 +1,7 @@
 // Stops a stack's services for a snapshot, and starts those of a restored one.
 import { includesTarget, type Service, type Target } from '#schema/topology/service.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
+import type { RestartOptions } from '#world/deployment.ts'
 import type { Definition } from '../load/definition.ts'
 import type { ComposeWorld } from '../health.ts'
 import { startInOrder } from '../start/start-order.ts'
@@ -9,9 +10,6 @@ import { findEmptyStores, findMemoryState } from './memory-state.ts'
 
 /** The time that a service gets to stop. Many apps ignore SIGTERM, but a store may have data to save. */
 const graceSeconds = { app: 2, store: 20 }
-/** Waits for a pod's traffic counters, which it adds last. If the kernel cannot count, this only delays the start. */
-const waitForRules =
-  'for _ in $(seq 100); do nft list set ip traffic addresses >/dev/null 2>&1 && break; sleep 0.03; done'
 
 const listStarted = ({ instances }: ComposeTopology): readonly Instance[] =>
   instances.filter(({ role, isDormant }) => role !== 'job' && !isDormant)
@@ -34,15 +32,11 @@ export async function stopServices(
   return findMemoryState(world, definition, async (target) => includesTarget(empty, target) || hasWrittenData(target))
 }
 
-/**
- * Starts the services, whose pods must have been launched. @throws EnvironmentError if a service exits or does not
- * become ready
- */
+/** Starts the testbed and the services. @throws EnvironmentError if a service exits or does not become ready */
 export async function startServices(
   world: ComposeWorld,
   definition: Definition,
-  signal: AbortSignal,
-  note: (text: string) => void,
+  { signal, note, beforeStack }: RestartOptions,
 ): Promise<void> {
   const { pods = [], testbed = [] } = Object.groupBy(composeServices(world.topology), ({ kind, image }) => {
     if (kind === 'pod') return 'pods'
@@ -53,8 +47,13 @@ export async function startServices(
     // An app may exit if the relay refuses its first connection.
     if (service.role === 'relay') await world.start([service])
   }
-  await settleAllOrThrow(pods.map((pod) => world.exec(pod, ['sh', '-c', waitForRules])))
+  const resetPod = async (pod: Service): Promise<void> => {
+    await world.launch(pod)
+    await world.exec(pod, ['firedrill-pod', 'reset'])
+  }
+  await settleAllOrThrow(pods.map(resetPod))
   const beforeApps = settleAllOrThrow(testbed.map(startTestbed))
-  const withinMs = definition.settings['ready-within']
-  await startInOrder(world, definition, listStarted(world.topology), { signal, note, withinMs, beforeApps })
+  const options = { signal, note, withinMs: definition.settings['ready-within'], beforeApps }
+  const stackStarted = beforeStack.then(() => startInOrder(world, definition, listStarted(world.topology), options))
+  await settleAllOrThrow([stackStarted, beforeApps])
 }

@@ -73,6 +73,6 @@ export function resetSupportOf(
     obstacle: findObstacle(definition),
     maxAgeMs: hasCaptures ? maxAgeWithTokensMs : maxAgeMs,
     stop: (world, hasWrittenData) => stopServices(world, definition, hasWrittenData),
-    start: (world, signal, note) => startServices(world, definition, signal, note),
+    start: (world, options) => startServices(world, definition, options),
   }
 }

@@ -80,6 +80,7 @@ export async function runPreflight(
     throw new DrillRefused(
       `another drill is generating load in world ${world.name} (from ${[...busy].join(', ')}). Wait for it to finish or, if it was killed, run ${firedrill} fault heal --world ${world.name}`,
     )
+  await stack.completeWorld?.(world, { signal, report: note })
   const readers = new Map<DataSet, DataSetBaseline['readFinalState']>()
   const check = async (dataSet: DataSet): Promise<readonly string[]> => {
     const missing = await stack.problems(world, dataSet, { atHome: true })

@@ -14,6 +14,8 @@ const readyWithinMs = 120_000
 export interface ReadyOptions<World extends ContainerWorld = ContainerWorld> {
   /** Replaces a world that cannot be repaired. */
   readonly recreate: (why: string) => Promise<World>
+  /** Set if the world has just been created or reset, so that there is nothing to heal. */
+  readonly isUnused?: boolean
   readonly progress: Progress
   readonly signal: AbortSignal
 }
@@ -24,7 +26,7 @@ export async function prepareWorld<World extends ContainerWorld>(
   options: ReadyOptions<World>,
 ): Promise<World> {
   const { progress, signal, recreate } = options
-  const { healed, left } = await healWorld(world)
+  const { healed, left } = options.isUnused ? { healed: [], left: [] } : await healWorld(world)
   await requireHosts(world, signal)
   if (healed.length > 0) progress.announce?.(`cleaned up: ${healed.join('; ')}`)
   const canReset = stackOf(world.topology).reset !== undefined

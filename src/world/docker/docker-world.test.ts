@@ -1,7 +1,6 @@
 import '#cli/register.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import type { Site } from '#schema/topology/sites.ts'
@@ -133,10 +132,6 @@ function podWorld(
         change('kill', id, 'exited')
       },
       logs: async () => Buffer.from('password=hunter2'),
-      exec: async ({ Cmd }: { Cmd: string[] }) => {
-        calls.push(Cmd.join(' '))
-        return { start: async () => Readable.from([]), inspect: async () => ({ ExitCode: podExitCode }) }
-      },
     }),
   }
   const world = new DockerWorld({
@@ -147,6 +142,10 @@ function podWorld(
     gateway: { connect: async () => ({ destroy: () => {} }) } as unknown as DockerGateway,
     docker: docker as unknown as Dockerode,
   })
+  world.exec = async (_target, argv) => {
+    calls.push(argv.join(' '))
+    return { exitCode: podExitCode, stdout: '', stderr: '' }
+  }
   return { world, calls }
 }
 

@@ -1,9 +1,7 @@
-// Implements ContainerWorld on Docker. Addresses, topology and secrets are all read from Docker, so it does not matter
-// which process started the world, or whether it was started with `up` or with compose.
+// Implements ContainerWorld on Docker.
 import type Dockerode from 'dockerode'
 import type { CpuReading } from '#schema/record/cpu-wait.ts'
-import { ports } from '#schema/topology/sites.ts'
-import { storedTopology, type Topology } from '#schema/topology/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { withWorkloadOf } from '#schema/topology/topology-difference.ts'
 import { composeActionsFile } from '#schema/world/compose-actions.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
@@ -17,7 +15,6 @@ import {
   targetName,
   wanTarget,
 } from '#schema/topology/service.ts'
-import { parseJson } from '#util/parse-json.ts'
 import type { Redact } from '#util/secrets.ts'
 import { pause, pollFor } from '#util/wait.ts'
 import type { ProcessResult } from '#util/child-process.ts'
@@ -34,7 +31,6 @@ import type {
   StreamRequest,
   Supervisor,
 } from '../running-world.ts'
-import { readTopology } from '../topology-environment.ts'
 import { findService, hostOfTarget, listServices } from '../registry.ts'
 import { dockerAt, readHost } from '../remote-hosts/host-client.ts'
 import { followHostEvents } from '../remote-hosts/host-events.ts'
@@ -47,7 +43,6 @@ import { ComposeActor } from './compose-actions.ts'
 import { waitUntilListed } from './container-state.ts'
 import { startCpuMonitor } from './cpu-monitor.ts'
 import { spareCpuShares } from './cpu-shares.ts'
-import { findEndpoint } from './docker-endpoint.ts'
 import { requireEngine } from './docker-engine.ts'
 import { followEvents } from './docker-events.ts'
 import { readContainerFile, writeContainerFile } from './docker-files.ts'
@@ -55,17 +50,16 @@ import { limitContainer, readContainerLimits, readContainerStatistics } from './
 import { readContainerOutput, runInContainer } from './docker-output.ts'
 import { streamFromContainer, streamFromVolumes } from './exec-stream.ts'
 import { copyFolder } from './copy-folder.ts'
-import { DockerGateway, publishedGateway } from './docker-gateway.ts'
-import { forwardOverSsh } from './ssh-forward.ts'
+import type { DockerGateway } from './docker-gateway.ts'
 import { setInternetAccess } from './internet.ts'
 import { streamLog } from './log-stream.ts'
 import { ContainerReplacer, sharesContainer } from './replace-container.ts'
+import { PodShells } from './pod-shells.ts'
 import { freeze, thaw } from './freeze.ts'
 import { HealthChecks } from './health-checks.ts'
 import {
   creationIdLabel,
   findContainer,
-  invalidSettingsError,
   parseTarget,
   readDeclarations,
   readInventory,
@@ -75,14 +69,13 @@ import {
 import { readEngineFacts, readUnsupportedFaults } from './engine-facts.ts'
 import type { UnsupportedFault } from './fault-support.ts'
 import { createJob, runInCopy, runInToolbox } from './toolbox.ts'
-import { readCredentials } from './wan-credentials.ts'
 import { hasStatus, ignoreStatus } from './docker-client.ts'
 import { firedrill } from '../host/checkout.ts'
 
 /**
  * The topology after an edit. It takes precedence over the one in the WAN's environment variables, which cannot change.
  */
-const editedTopologyFile = '/var/lib/firedrill/wan/topology.json'
+export const editedTopologyFile = '/var/lib/firedrill/wan/topology.json'
 
 /** Maximum wait for a site's containers to start listening. */
 export const listenTimeoutMs = 15_000
@@ -106,6 +99,7 @@ export class DockerWorld implements ContainerWorld {
   private secretsUpdate: Promise<Redact> | null = null
   private ids = new Map<string, string>()
   private readonly healthChecks: HealthChecks
+  private readonly podShells = new PodShells()
   private readonly replacer = new ContainerReplacer()
   private readonly actor = new ComposeActor(this, () =>
     this.on(wanTarget, (wan) => readContainerFile(wan, composeActionsFile)),
@@ -301,10 +295,10 @@ export class DockerWorld implements ContainerWorld {
     variables: readonly string[] = [],
     maxBytes?: number,
   ): Promise<ProcessResult> {
-    const timeoutMessage = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
-    return this.on(target, (container) =>
-      runInContainer(container, argv, { what: timeoutMessage, limitMs, variables, maxBytes }),
-    )
+    const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
+    if (findService(this.topology, target)?.kind === 'pod' && variables.length === 0)
+      return this.on(target, (container) => this.podShells.run(container, { argv, what, limitMs }))
+    return this.on(target, (container) => runInContainer(container, argv, { what, limitMs, variables, maxBytes }))
   }
 
   async execWithTools(target: Target, argv: readonly string[], limitMs = execTimeoutMs): Promise<ProcessResult> {
@@ -470,6 +464,7 @@ export class DockerWorld implements ContainerWorld {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.podShells.close()
     this.gateway.close()
   }
 
@@ -486,47 +481,6 @@ export class DockerWorld implements ContainerWorld {
       }
     await settleAllOrThrow(targets.map(async (target) => this.on(target, change(target))))
   }
-}
-
-/**
- * Opens a world that is up.
- * @throws EnvironmentError if the world does not exist or its WAN is not running
- */
-export async function openWorldOn(docker: Dockerode, name: string): Promise<DockerWorld> {
-  const wan = await findContainer(docker, name, wanTarget)
-  if (wan.state !== 'running')
-    throw new EnvironmentError(
-      `the WAN of world ${name} is ${wan.state}, so nothing can be reached; start it: ${firedrill} fault heal --world ${name}`,
-    )
-  const container = docker.getContainer(wan.id)
-  const facts = await container.inspect()
-  const port = publishedGateway(facts)
-  if (port === null)
-    throw new EnvironmentError(`the WAN of world ${name} has no published port ${ports.gateway}; recreate the world`)
-  const { secrets, gatewayToken } = await readCredentials(container, facts.State.StartedAt)
-  const { publishedAt, options } = findEndpoint(loadHostConfig())
-  const login = options.ssh?.login
-  // Log in now, because gateway calls have short timeouts.
-  if (login) await forwardOverSsh({ login, remote: `${publishedAt}:${port}` })
-  const address = {
-    host: publishedAt,
-    login,
-    port,
-    token: gatewayToken,
-    controlToken: secrets.control,
-    findPort: async () => publishedGateway(await container.inspect()),
-  }
-  const edited = storedTopology.safeParse(parseJson(await readContainerFile(container, editedTopologyFile)))
-  const topology = edited.data ?? readTopology(facts.Config.Env)
-  if (topology === null) throw invalidSettingsError(name)
-  return new DockerWorld({
-    name,
-    topology,
-    redact: await redactorOf(container, facts.Config.Env),
-    secrets,
-    gateway: new DockerGateway(address),
-    docker,
-  })
 }
 
 /** Docker responds with 304 if the container is already in the requested state. */

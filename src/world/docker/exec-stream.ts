@@ -14,7 +14,10 @@ const keptErrorLength = 16 * 1024
 const headerBytes = 8
 
 /** Passes on the payload of Docker's frames as it arrives, without copying it. */
-async function readFrames(stream: Readable, receive: (streamNumber: number, bytes: Buffer) => void): Promise<void> {
+export async function readFrames(
+  stream: Readable,
+  receive: (streamNumber: number, bytes: Buffer) => void,
+): Promise<void> {
   const header = Buffer.alloc(headerBytes)
   let headerLength = 0
   let payloadLeft = 0

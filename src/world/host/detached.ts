@@ -1,6 +1,7 @@
 // Starts a firedrill process that outlives its parent and the terminal, and keeps none of their pipes open.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { appendFileSync, closeSync, mkdirSync, openSync } from 'node:fs'
+import { flushCompileCache } from 'node:module'
 import { dirname } from 'node:path'
 import { checkout, type EntryPoint, entryPoint } from './checkout.ts'
 
@@ -35,6 +36,8 @@ export function killProcessGroup({ pid }: ChildProcess): void {
 export function startDetached(options: DetachedOptions): DetachedProcess {
   const { program, flags = [], logFile, environment } = options
   const [file, ...argv] = program
+  // The child loads most of this process's modules, and Node would save their compiled code only at the exit.
+  flushCompileCache()
   mkdirSync(dirname(logFile), { recursive: true })
   const log = openSync(logFile, options.appends === true ? 'a' : 'w', 0o600)
   try {

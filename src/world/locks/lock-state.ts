@@ -15,7 +15,7 @@ import {
 } from '#schema/world/locks.ts'
 import { messageOf } from '#util/errors.ts'
 import { readContainerFile } from '../docker/docker-files.ts'
-import { openWorldOn } from '../docker/docker-world.ts'
+import { openWorldOn } from '../docker/open-world.ts'
 import type { GatewayAddress } from '../docker/docker-gateway.ts'
 import type { Gateway } from '../gateway.ts'
 import type { RunningWorld } from '../running-world.ts'

@@ -28,6 +28,7 @@ import type { Snapshot } from './data-state.ts'
 type SnapshotFiles = Pick<Snapshot, 'containers' | 'volumes'>
 
 const copyTimeoutMs = 30 * 60_000
+const parallelCopies = 4
 /** How long to wait for the images of a killed command. Some never appear, because Docker may cancel a commit. */
 const pendingTimeoutMs = 30_000
 /** Logs, caches and other files that even a stateless program writes. They do not count as data. */
@@ -159,11 +160,8 @@ export class SnapshotStore {
    */
   async #copy(volumes: readonly string[], from: string, to: string): Promise<void> {
     if (volumes.length === 0) return
-    const script = `for name; do
-      mkdir -p "${to}/$name"
-      find "${to}/$name" -mindepth 1 -delete
-      cp -aT --reflink=auto "${from}/$name" "${to}/$name"
-    done`
+    const copyOne = `mkdir -p "${to}/$0"; find "${to}/$0" -mindepth 1 -delete; cp -aT --reflink=auto "${from}/$0" "${to}/$0"`
+    const script = `printf '%s\\0' "$@" | xargs -0 -n 1 -P ${parallelCopies} sh -ec '${copyOne}'`
     const Binds = [`${storeOf(this.#world)}:/snapshot`, ...volumes.map((name) => `${name}:/volumes/${name}`)]
     // Verify that the volumes exist, because Docker would silently create an empty one for each that is missing.
     await Promise.all([storeOf(this.#world), ...volumes].map((name) => this.#docker.getVolume(name).inspect()))

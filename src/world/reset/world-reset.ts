@@ -14,11 +14,11 @@ import type { ResetSupport } from '../deployment.ts'
 import { type Compose, saveComposeFile } from '../docker/compose.ts'
 import { ignoreStatus } from '../docker/docker-client.ts'
 import { readContainerFile } from '../docker/docker-files.ts'
-import { type DockerWorld, openWorldOn } from '../docker/docker-world.ts'
+import type { DockerWorld } from '../docker/docker-world.ts'
+import { openWorldOn } from '../docker/open-world.ts'
 import { fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from '../docker/testbed.ts'
 import { containersOf, creationIdLabel, projectLabel, worldFilter } from '../docker/world-containers.ts'
 import type { ExistingWorld } from '../existing.ts'
-import { fenceFolder } from '../fence.ts'
 import { findTestbedDifference } from '../inspect-existing.ts'
 import { type ProgressCallback, showStep } from '../host/progress.ts'
 import type { WorldInputs } from '../prepare.ts'
@@ -128,8 +128,8 @@ export class WorldReset {
   /**
    * Takes a snapshot of a ready world, if it lacks one and has only the data of its setup. The stack is shut down
    * first, because a store may save its data only at shutdown, and would otherwise need a crash recovery after each
-   * restore. The snapshot is restored at once, which verifies that it works and gives the first drill the same world as
-   * later ones.
+   * restore. The same containers are then started again, which shows whether the stack works without what it had in
+   * memory, and gives the first drill the same world as later ones.
    */
   async ensureSnapshot(): Promise<void> {
     if (!this.#isSnapshotDue) return
@@ -140,7 +140,7 @@ export class WorldReset {
     }
     const failure = await this.#takeSnapshot(setup).catch((error: unknown) => {
       this.#signal.throwIfAborted()
-      return `restoring it failed (${this.#summarize(error)})`
+      return `the stack did not work after it (${this.#summarize(error)})`
     })
     if (failure === null) return
     await this.#update({ snapshotFailure: failure })
@@ -183,8 +183,13 @@ export class WorldReset {
       await this.#update({ snapshot: { ...(await this.#save()), setup, writers: [...writers] } })
       return null
     })
-    if (failure === null) await this.#restore(this.#state.snapshot!)
-    return failure
+    if (failure !== null) return failure
+    await this.#step(`Start world ${world.name} again`, async (note) => {
+      await this.#tearDown([])
+      await this.#start(note)
+    })
+    await this.#waitUntilReady({ isFromSnapshot: true })
+    return null
   }
 
   async #save(): Promise<Omit<Snapshot, 'setup' | 'writers'>> {
@@ -198,17 +203,19 @@ export class WorldReset {
     await this.#step(`Restore the snapshot of world ${world.name}`, async (note) => {
       await this.#tearDown(this.#services.filter(isInSnapshot))
       if (world.topology.disks !== undefined) await world.disks.attach()
-      const pods = this.#services.filter(isPod)
-      await settleAllOrThrow([
-        this.#store.restore(snapshot),
-        ...pods.map((pod) => world.launch(pod)),
-        world.writeFile(wanTarget, setupFile, snapshot.setup),
-      ])
-      await world.containers()
-      await this.#support.start(world, this.#signal, note)
-      await this.#complete()
+      const restoring = [this.#store.restore(snapshot), world.writeFile(wanTarget, setupFile, snapshot.setup)]
+      await this.#start(note, settleAllOrThrow(restoring))
     })
-    await this.#waitUntilReady()
+    await this.#waitUntilReady({ isFromSnapshot: true })
+  }
+
+  /** @param restored the testbed starts meanwhile, and the stack afterwards */
+  async #start(note: ProgressCallback, restored?: Promise<unknown>): Promise<void> {
+    const world = this.#world
+    // The listing tells the world object the IDs of the new containers.
+    const beforeStack = Promise.resolve(restored).then(() => world.containers())
+    await settleAllOrThrow([beforeStack, this.#support.start(world, { signal: this.#signal, note, beforeStack })])
+    await this.#complete()
   }
 
   async #setUp(why: string): Promise<void> {
@@ -218,7 +225,7 @@ export class WorldReset {
     options.say(`setting up world ${name} again: ${why}`)
     await this.#step(`Start world ${name}`, async (note) => {
       await this.#update({ isIncomplete: true, snapshot: undefined })
-      await this.#tearDown(this.#services.filter(isReplaceable))
+      await this.#tearDown(this.#services.filter(isReplaceable), this.#services.filter(isPod))
       await removeSnapshot(docker, name)
       const { Volumes } = await docker.listVolumes({ filters: { ...worldFilter(name), dangling: ['true'] } })
       await Promise.all((Volumes ?? []).map(({ Name }) => docker.getVolume(Name).remove()))
@@ -243,10 +250,10 @@ export class WorldReset {
   }
 
   /**
-   * Removes the given containers. Also kills the pods and the load clients, to clear their counters, connections and
-   * sessions.
+   * Removes the given containers, and kills the load clients to clear their connections and sessions. The other pods
+   * keep running, because Docker takes about a second to stop and start each.
    */
-  async #tearDown(removed: readonly Service[]): Promise<void> {
+  async #tearDown(removed: readonly Service[], stoppedPods: readonly Service[] = []): Promise<void> {
     const world = this.#world
     if (this.#state.isIncomplete !== true) await this.#update({ isIncomplete: true })
     const containers = (await world.containers()).filter((facts) => includesTarget(removed, facts))
@@ -256,9 +263,10 @@ export class WorldReset {
       service === diskKeeper.service ? 'keepers' : 'others',
     )
     const testbed = this.#services.filter((service) => !isReplaceable(service))
+    const moved = await this.#findMovedPods()
     // Docker miscounts a network's endpoints when several of them end at once (see `removeWorld`).
     const killPods = async (): Promise<void> => {
-      for (const pod of testbed.filter(isPod)) await world.kill([pod])
+      for (const pod of new Set([...stoppedPods, ...moved.keys()])) await world.kill([pod])
     }
     await settleAllOrThrow([
       ...[...others, ...(await this.#findLeftTools())].map(remove),
@@ -269,9 +277,8 @@ export class WorldReset {
     const known = decodeSecrets(parseVariables(wan.Config.Env)[redactVariable], null)
     await settleAllOrThrow([
       ...keepers.map(remove),
-      this.#restoreAddresses(),
-      world.exec(wanTarget, ['rm', '-rf', fenceFolder]),
-      Promise.resolve(this.#support.forget?.(world)),
+      Array.fromAsync(moved, ([pod, originals]) => world.replaceAddresses(pod, originals)),
+      world.wan.forgetState(),
       world.wan.closeHungConnections(),
       world.wan.forgetThirdPartyLookups(),
       world.storeSecrets(inputs.stack.secrets.filter((secret) => !known.includes(secret))),
@@ -290,21 +297,23 @@ export class WorldReset {
       .map(({ Id }) => ({ id: Id }))
   }
 
-  /** Restores the original addresses, because a service keeps its new one after `new-address` is healed. */
-  async #restoreAddresses(): Promise<void> {
+  /** A service keeps its new addresses after `new-address` is healed. Returns the original of each, by pod. */
+  async #findMovedPods(): Promise<ReadonlyMap<Service, Readonly<Record<string, string>>>> {
     const { services } = this.#parts.inputs.stack.composeFile({
       ...this.#allocation,
       prefixes: this.#allocation.prefixes.slice(0, -1),
     })
     const { alternates = {} } = await this.#world.wan.readSharedNetwork()
-    for (const pod of this.#services.filter(isPod)) {
+    const pods = this.#services.filter(isPod).map(async (pod) => {
       const networks = services[composeKey(pod)]!['networks'] as Record<string, { readonly ipv4_address: string }>
+      const current = await this.#world.addressesOf(pod)
       const moves = Object.values(networks).flatMap(({ ipv4_address: original }) => {
         const alternate = alternates[original]
-        return alternate === undefined ? [] : [[alternate, original] as const]
+        return alternate !== undefined && current.includes(alternate) ? [[alternate, original] as const] : []
       })
-      if (moves.length > 0) await this.#world.replaceAddresses(pod, Object.fromEntries(moves))
-    }
+      return moves.length === 0 ? [] : [[pod, Object.fromEntries(moves)] as const]
+    })
+    return new Map((await Promise.all(pods)).flat())
   }
 
   async #complete(): Promise<void> {
@@ -315,9 +324,21 @@ export class WorldReset {
     await this.#world.exec(wanTarget, ['rm', '-f', changedFile])
   }
 
-  #waitUntilReady({ startedMs = performance.now(), withoutStandby = this.#isSnapshotDue } = {}): Promise<void> {
+  #waitUntilReady({
+    startedMs = performance.now(),
+    withoutStandby = this.#isSnapshotDue,
+    isFromSnapshot = false,
+  }): Promise<void> {
     const { say, withoutWorkload } = this.#parts.options
-    const options = { isNew: true, startedMs, signal: this.#signal, say, withoutWorkload, withoutStandby }
+    const options = {
+      isNew: true,
+      startedMs,
+      signal: this.#signal,
+      say,
+      withoutWorkload,
+      withoutStandby,
+      isFromSnapshot,
+    }
     return this.#step(readyTitle, (note) => waitForWorld(this.#world, { ...options, note }))
   }
 

@@ -19,7 +19,8 @@ import { tryFault } from '#test/rigs/try-fault.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { pollUntil } from '#util/wait.ts'
 import { listLoopDevices } from '#world/disks/loop-devices.ts'
-import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 
 const name = testWorldName('redis-faults')
 const topology = 'test/fixtures/redis-faults/topology.yaml'

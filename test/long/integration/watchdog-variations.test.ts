@@ -1,7 +1,7 @@
 // The slow variations of test/integration/watchdog.test.ts.
 import assert from 'node:assert/strict'
 import { before, describe, test } from 'node:test'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import {

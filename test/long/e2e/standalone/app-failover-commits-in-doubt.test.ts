@@ -11,7 +11,7 @@ import { products } from '../../../fixtures/managed-databases.ts'
 import { firedrill } from '../../../rigs/firedrill.ts'
 import { docker } from '../../../rigs/take-world.ts'
 import { testWorldName } from '../../../rigs/world-name.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 const queries = {

@@ -18,7 +18,7 @@ import { firedrill } from '../../../rigs/firedrill.ts'
 import { eventually } from '../../../rigs/rig.ts'
 import { docker } from '../../../rigs/take-world.ts'
 import { testWorldName } from '../../../rigs/world-name.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 
 const root = join(import.meta.dirname, '../../../..')

@@ -11,7 +11,7 @@ import { products } from '#test/fixtures/managed-databases.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { docker } from '#test/rigs/take-world.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 const runbook = `title: Reset

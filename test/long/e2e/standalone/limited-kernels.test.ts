@@ -7,7 +7,7 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { withoutForgedSegments, withoutPacketEdits, withoutSocketDestroy } from '#test/rigs/limited-kernel.ts'
 import { docker } from '#test/rigs/take-world.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { listServices } from '#world/registry.ts'
 
 const name = testWorldName('kernels')

@@ -8,7 +8,7 @@ import { operation } from '#schema/load/operation.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { docker } from '#test/rigs/take-world.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 const entry = 'examples/pitfalls/mariadb-asynchronous'

@@ -11,7 +11,8 @@ import { eventually } from '#test/rigs/rig.ts'
 import { docker } from '#test/rigs/take-world.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { listLoopDevices } from '#world/disks/loop-devices.ts'
-import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 import { readLocks } from '#world/locks/lock-state.ts'
 
 const name = testWorldName('real-disks')

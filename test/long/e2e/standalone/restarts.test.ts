@@ -11,7 +11,8 @@ import { cliEntryPoint, firedrill } from '#test/rigs/firedrill.ts'
 import { docker } from '#test/rigs/take-world.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { pollFor, withTimeout } from '#util/wait.ts'
-import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/open-world.ts'
 
 const name = testWorldName('restarts')
 const options = ['--world', name, '--topology', 'test/fixtures/restarts/topology.yaml', '--no-dashboard']
