@@ -8,6 +8,7 @@ import type { Redact } from '#util/secrets.ts'
 import { throwIfInterrupted } from '#util/wait.ts'
 import type { ComposeWorld } from '../health.ts'
 import { isSafeToGet, pathOf } from '../search/links.ts'
+import { Visitors } from './visitors.ts'
 
 /** One of the workload's requests, or a page of the same site. */
 export type Address = Pick<BrowseRequest, 'request' | 'path' | 'written'>
@@ -18,11 +19,15 @@ export interface Visit extends BrowseReply {
   readonly response: BrowsedResponse | undefined
 }
 
+export interface DescribedVisit extends Visit {
+  readonly facts: PageFacts
+}
+
 export type Browse = (address: Address, credentials: Credentials) => Promise<Visit>
 
 export interface Site {
   readonly browse: Browse
-  /** The number of known pages that may be requested at once. */
+  /** The most pages that may be requested at once. */
   readonly concurrency: number
   /** The names of the workload's requests. */
   readonly requests: readonly string[]
@@ -64,25 +69,35 @@ export function browserOf(world: ComposeWorld, area: Area, loadTimeoutMs: number
   }
 }
 
+/** Reduces the response as soon as it arrives, while the app is still busy with the other pages of its wave. */
+export async function visitPage(site: Site, address: Address, credentials: Credentials): Promise<DescribedVisit> {
+  const visit = await site.browse(address, credentials)
+  return { ...visit, facts: factsOf(address, visit, site.redact) }
+}
+
 /** Yields the visits in the order of the pages. The first page is requested alone, because it may have to log in. */
 export async function* visitAll<Page extends { readonly address: Address }>(
   pages: readonly Page[],
-  { browse, concurrency }: Site,
+  site: Site,
   firstLogin: Credentials['login'],
-): AsyncGenerator<readonly [Page, Visit]> {
+): AsyncGenerator<readonly [Page, DescribedVisit]> {
   const waiting = [...pages]
+  const visitors = new Visitors(site.concurrency)
   let login = firstLogin
-  for (let count = 1; waiting.length > 0; count = concurrency) {
+  while (waiting.length > 0) {
     const credentials = { login }
-    const batch = waiting.splice(0, count)
-    yield* await Promise.all(batch.map(async (page) => [page, await browse(page.address, credentials)] as const))
+    const wave = waiting.splice(0, visitors.count)
+    yield* await visitors.sendWave(
+      wave,
+      async (page) => [page, await visitPage(site, page.address, credentials)] as const,
+    )
     if (login === 'new') login = 'current'
   }
 }
 
 export const nameOf = ({ path, request }: Address, redact: Redact): string => redact(path ?? request)
 
-export function factsOf({ path }: Address, { response, responses, isAccepted }: Visit, redact: Redact): PageFacts {
+function factsOf({ path }: Address, { response, responses, isAccepted }: Visit, redact: Redact): PageFacts {
   if (response === undefined) return { status: null }
   const { status, length, isOversized, body } = response
   const isOfWorkload = path === undefined

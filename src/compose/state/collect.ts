@@ -10,7 +10,8 @@ import { newKey } from '#util/keys.ts'
 import { tooManyRequests } from '#schema/load/operation.ts'
 import { Crawler } from '../search/crawler.ts'
 import { hasWord, isFileLike, isSafeToGet, pathOf } from '../search/links.ts'
-import { type Address, factsOf, nameOf, type Site, type Visit, visitAll } from './browser.ts'
+import { type Address, type DescribedVisit, nameOf, type Site, type Visit, visitAll, visitPage } from './browser.ts'
+import { Visitors } from './visitors.ts'
 
 export interface CollectedPage {
   readonly address: Address
@@ -40,7 +41,7 @@ export interface Collection {
 
 interface CrawledPage {
   readonly address: Address
-  readonly visits: Visit[]
+  readonly visits: DescribedVisit[]
 }
 
 interface FirstVisits {
@@ -84,11 +85,10 @@ function leadsElsewhere({ responses, response }: Visit): boolean {
 }
 
 /** Logs in again if the page is denied, because an earlier link may have ended the session. */
-async function visitLoggedIn({ browse }: Site, address: Address): Promise<Visit> {
-  const visit = await browse(address, { login: 'current' })
+async function ensureLogin(site: Site, address: Address, visit: DescribedVisit): Promise<DescribedVisit> {
   const { status = 0, body } = visit.response ?? {}
   const isDenied = deniedStatuses.has(status) || asksForPassword(body ?? '')
-  return isDenied && visit.hasLogin ? browse(address, { login: 'new' }) : visit
+  return isDenied && visit.hasLogin ? visitPage(site, address, { login: 'new' }) : visit
 }
 
 /** Sends the first request of the workload, with a new login if it needs one. A write gets a key of its own. */
@@ -118,8 +118,9 @@ async function visitStated(site: Site, paths: readonly string[]): Promise<FirstV
   const stated = paths.map((path) => ({ request: site.requests[0]!, written, path }))
   const pages: CrawledPage[] = []
   const others: CrawledPage[] = []
-  for (const address of [...otherRequestsOf(site, written), ...stated]) {
-    const visit = await visitLoggedIn(site, address)
+  const unvisited = [...otherRequestsOf(site, written), ...stated].map((address) => ({ address }))
+  for await (const [{ address }, first] of visitAll(unvisited, site, 'current')) {
+    const visit = await ensureLogin(site, address, first)
     if (isRateLimited(visit)) return { pages, others, isCutShort: true }
     const list = isSuccessful(visit, address) ? pages : others
     list.push({ address, visits: [visit] })
@@ -140,22 +141,36 @@ async function crawl(site: Site, crawler: Crawler, budget: Budget): Promise<Firs
     crawler.add(links, source.path === undefined ? 'first' : 'last')
   }
 
-  const { written, responses } = await sendFirstRequest(site)
+  const { written, responses, hasLogin } = await sendFirstRequest(site)
   addLinks({ request: requests[0]!, written }, responses, ['/', ...responses.flatMap(parentsOf)])
+  const unvisitedRequests = [...otherRequestsOf(site, written)]
   function* addresses(): Generator<Address> {
-    yield* otherRequestsOf(site, written)
+    while (unvisitedRequests.length > 0) yield unvisitedRequests.shift()!
     for (const path of crawler.paths()) {
       crawler.countVisit(path)
       yield { ...sources.get(path)!, path }
     }
   }
 
+  // Any link may end a login, so a user who has one follows them one at a time.
+  const visitors = new Visitors(hasLogin ? 1 : site.concurrency)
+  async function* visitInWaves(): AsyncGenerator<readonly [Address, DescribedVisit]> {
+    for (;;) {
+      const room = Math.min(budget.pages - pages.length, 2 * budget.pages - pages.length - others.length)
+      const wave = addresses().take(Math.min(visitors.count, room)).toArray()
+      if (wave.length === 0) return
+      yield* await visitors.sendWave(
+        wave,
+        async (address) => [address, await visitPage(site, address, { login: 'current' })] as const,
+      )
+    }
+  }
+
   const deadlineMs = performance.now() + budget.withinMs
-  for (const address of addresses().take(2 * budget.pages)) {
+  for await (const [address, first] of visitInWaves()) {
     const isOfWorkload = address.path === undefined
-    if (pages.length === budget.pages) break
     if (!isOfWorkload && performance.now() > deadlineMs) return { pages, others, isCutShort: true }
-    const visit = await visitLoggedIn(site, address)
+    const visit = await ensureLogin(site, address, first)
     if (isRateLimited(visit)) return { pages, others, isCutShort: true }
     const isDetour = !isOfWorkload && leadsElsewhere(visit)
     // The link may have been a logout. Its target is visited as a page of its own, so the link is never used again.
@@ -199,7 +214,7 @@ export async function collectPages(site: Site, tried: readonly string[], budget:
   const dropped: DroppedPage[] = []
   for (const page of [...pages, ...others.filter(({ address }) => unlinked.has(address.path))]) {
     const { address, visits } = page
-    const responses = visits.map((visit) => factsOf(address, visit, site.redact))
+    const responses = visits.map(({ facts }) => facts)
     const isKept =
       pages.includes(page) && visits.every((visit) => isSuccessful(visit, address)) && !isSpoiled(responses)
     if (isKept) kept.push({ address, url: visits[0]!.response!.url, before: responses })

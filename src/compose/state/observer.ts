@@ -47,10 +47,10 @@ const recentMs = 3000
  * request spends most of its time waiting for the WAN.
  */
 const capacityPerVisitor = 8
-const maxVisitors = 4
+const maxVisitors = { underLoad: 4, alone: 8 }
 
-function concurrencyOf({ calibration }: Runbook): number {
-  return Math.min(maxVisitors, Math.max(1, Math.floor((calibration?.capacity ?? 0) / capacityPerVisitor)))
+function concurrencyUnderLoad({ calibration }: Runbook): number {
+  return Math.min(maxVisitors.underLoad, Math.max(1, Math.floor((calibration?.capacity ?? 0) / capacityPerVisitor)))
 }
 
 const hasPages = (topology: ComposeTopology): boolean => hasHttpWorkload(topology) && !!topology.requests?.length
@@ -238,9 +238,10 @@ class StateObservation implements Observation, StateComparer {
   #siteIn(area: Area): Site {
     const { runbook, signal } = this.#scope
     const { requests = [], pages = [] } = this.#world.topology
+    const isAlone = runbook.case?.isAtRest === true || this.#collectedMs === undefined
     return {
       browse: browserOf(this.#world, area, runbook.load.timeout, signal),
-      concurrency: concurrencyOf(runbook),
+      concurrency: isAlone ? maxVisitors.alone : concurrencyUnderLoad(runbook),
       requests: requests.map(({ name }) => name),
       pages,
       ignored: (runbook.topology.accept?.pages ?? []).map((pattern) => new RegExp(pattern)),

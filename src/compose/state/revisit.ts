@@ -1,7 +1,7 @@
 // Requests the collected pages again after a move. The judge's comparison decides only which of them to try again.
 import { comparePage } from '#judge/measure/pages/compare.ts'
 import type { PageFacts } from '#schema/load/page.ts'
-import { type Credentials, factsOf, type Site, visitAll } from './browser.ts'
+import { type Credentials, type Site, visitAll } from './browser.ts'
 import type { CollectedPage } from './collect.ts'
 
 export interface RevisitedPage extends CollectedPage {
@@ -27,6 +27,7 @@ export async function revisitPages(
 ): Promise<Readonly<{ revisited: readonly RevisitedPage[]; hasLogin: boolean; loginError: string | undefined }>> {
   let hasLogin = false
   let loginError: string | undefined
+  const visitedMs = new Map<RevisitedPage, number>()
 
   async function visitEach(wanted: RevisitedPage[], login: Credentials['login'], field: 'after' | 'withOldLogin') {
     let unanswered = 0
@@ -34,8 +35,9 @@ export async function revisitPages(
       hasLogin = visit.hasLogin
       if (login !== 'old') loginError = visit.loginError && site.redact(visit.loginError)
       if (visit.loginError !== undefined) break
-      page[field] = factsOf(page.address, visit, site.redact)
+      page[field] = visit.facts
       if (visit.response === undefined) unanswered += 1
+      else visitedMs.set(page, performance.now())
       if (unanswered === maxUnanswered) break
     }
   }
@@ -43,13 +45,18 @@ export async function revisitPages(
   const revisited = pages.map((page): RevisitedPage => ({ ...page, after: { status: null } }))
   await visitEach(revisited, 'old', 'after')
   const suspects = revisited.filter(isBroken)
-  for (const login of ['new', 'current'] as const) {
-    // A public page shows less to a visitor who is logged out.
-    const wanted = revisited.filter((page) => isBroken(page) || (login === 'new' && lacksText(page)))
-    if (wanted.length === 0) break
-    await sleep(retryAfterMs)
-    await visitEach(wanted, loginError === undefined ? login : 'new', 'after')
-  }
+  // A public page shows less to a visitor who is logged out.
+  const doubtful = revisited.filter((page) => isBroken(page) || lacksText(page))
+  const patienceEndMs = performance.now() + 2 * retryAfterMs
+  if (doubtful.length > 0) await sleep(retryAfterMs)
+  await visitEach(doubtful, 'new', 'after')
+  // If no page has recovered, those that were requested late enough have had their time.
+  const isRecovering = suspects.some((page) => !isBroken(page))
+  const hasty = doubtful.filter(
+    (page) => isBroken(page) && (isRecovering || (visitedMs.get(page) ?? 0) < patienceEndMs),
+  )
+  if (hasty.length > 0) await sleep(retryAfterMs)
+  await visitEach(hasty, loginError === undefined ? 'current' : 'new', 'after')
   // Retry the recovered pages with the old login, because they may have recovered with time and not through the new
   // one.
   const repaired = hasLogin ? suspects.filter((suspect) => !isBroken(suspect)).slice(0, maxLoginChecks) : []
