@@ -16,8 +16,11 @@ async function commitOf(folder: string): Promise<string | null> {
   return exitCode === 0 && stdout.trim() !== '' ? stdout.trim() : null
 }
 
+let commit: Promise<string | null> | undefined
+
 export async function firedrillVersion(): Promise<Environment['firedrill']> {
-  return { version: manifest.version, commit: isInstalled ? null : await commitOf(checkout) }
+  commit ??= isInstalled ? Promise.resolve(null) : commitOf(checkout)
+  return { version: manifest.version, commit: await commit }
 }
 
 export async function describeEnvironment(world: RunningWorld, operator = userName()): Promise<Environment> {

@@ -86,7 +86,10 @@ export function withStackFacts<Own extends Omit<DataSetRecord, 'stack'>>(
   const { topology } = record.runbook
   const faults = record.faults.map((fault) => withFaultFacts(topology, fault))
   const stack = stackFactsOf(topology, deployed)
-  const programs = monitoredServicesOf(topology).filter(({ role, product }) => role !== 'replica' && !product)
+  // A service that starts later has no traffic to measure before the first fault.
+  const programs = monitoredServicesOf(topology).filter(
+    ({ role, product, isDormant }) => role !== 'replica' && !product && !isDormant,
+  )
   if (programs.length > 1 || needsIdleStart(record.runbook)) stack.isJudgedByTraffic = true
   return { ...record, faults, stack }
 }

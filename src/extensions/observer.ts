@@ -78,4 +78,6 @@ export interface Observation {
   stop?(): Promise<void>
   /** Called after every observer has stopped, and before the final reads. If it rejects, the drill has no report. */
   conclude?(outcome: LoadOutcome): Promise<void>
+  /** Returns the result of a reading that has continued beside the final reads. It must not reject. */
+  readAtEnd?(): Promise<Evidence>
 }

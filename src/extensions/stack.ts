@@ -97,6 +97,8 @@ export interface OperatorCommand extends Pick<ActionSpec, 'force' | 'outcomes'> 
   readonly acceptDataLoss: boolean
   /** Default: every data set that the command would move. */
   readonly dataSet?: string | undefined
+  /** Set if no later step of the drill can need a standby. */
+  readonly isLastMove?: boolean | undefined
 }
 
 export interface CommandListener {
@@ -253,6 +255,8 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
    * of a write.
    */
   epoch?(world: RunningWorld<T> & Needs, dataSet: DataSet): Promise<EpochState | null>
+  /** Builds what an earlier drill has left out because it did not need it. See `OperatorCommand.isLastMove`. */
+  completeWorld?(world: RunningWorld<T> & Needs, listener: CommandListener): Promise<void>
   /** Records the initial state, and returns a function that reads the final state. Default: the context's `readKeys`. */
   beginDrill?(world: RunningWorld<T> & Needs, dataSet: DataSet): Promise<FinalStateReader>
   /**
@@ -281,6 +285,11 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
     targets: readonly Target[],
     limits: Readonly<{ withinMs: number; signal: AbortSignal }>,
   ): Promise<Readonly<{ target: Target; message: string }> | undefined>
+  /**
+   * Makes the stack's own replicas and periodic copies receive everything that has been written so far.
+   * @returns whether they have it
+   */
+  flushTransfers?(world: RunningWorld<T> & Needs, signal: AbortSignal): Promise<boolean>
   /** Sends an operator command. @throws EnvironmentError if it is rejected or its outcome is unknown */
   operate?(world: RunningWorld<T> & Needs, command: OperatorCommand, listener: CommandListener): Promise<void>
   /**

@@ -87,6 +87,8 @@ export const policy = {
   trafficBaselineMs: 6000,
   /** Without an RPO, the marker keys get this long to reach the other regions. */
   assumedLagMs: 5000,
+  /** The load's writes arrive at random. If this many are expected, it nearly always has `minControlWrites`. */
+  expectedControlWrites: 15,
   /** The longest baseline. A generous RPO would otherwise delay the first fault by minutes. */
   maxBaselineMs: 15_000,
   /**

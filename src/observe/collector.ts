@@ -93,6 +93,11 @@ export class Collector {
     ])
   }
 
+  /** Changes every data set's load to its final rate, if it has one. @throws if a client does not respond */
+  async raiseRate(): Promise<void> {
+    for (const load of this.loads) await load.raiseRate()
+  }
+
   /** Stops polling, and reads the remaining events. Unresponsive hosts outside `lostRegions` are retried. */
   async finish(lostRegions: readonly string[] = [], timeoutMs = finishTimeoutMs): Promise<void> {
     this.#stopping.abort()

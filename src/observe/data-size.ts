@@ -1,6 +1,6 @@
 // Measures how much data a drill had, because a PASS says little about a system with far more.
 import type { Observer } from '#extensions/observer.ts'
-import type { Service } from '#schema/topology/service.ts'
+import { includesTarget, type Service } from '#schema/topology/service.ts'
 import { listServices } from '#world/registry.ts'
 import { type ContainerWorld, hasContainers } from '#world/running-world.ts'
 
@@ -20,17 +20,26 @@ async function measureBytes(world: ContainerWorld, store: Service): Promise<numb
   return 1024 * Number(stdout)
 }
 
+/** A store that the drill has left stopped cannot be measured. */
+async function measureLargest(world: ContainerWorld, stores: readonly Service[]): Promise<number> {
+  const running = (await world.containers().catch(() => [])).filter(({ state }) => state === 'running')
+  const measured = stores.filter((store) => includesTarget(running, store))
+  return Math.max(0, ...(await Promise.all(measured.map((store) => measureBytes(world, store).catch(() => 0)))))
+}
+
 export const dataSizeObserver: Observer = {
   start({ world }) {
     if (!hasContainers(world)) return Promise.resolve(undefined)
     const stores = listServices(world.topology).filter(
       ({ role, product, kind }) => kind !== 'pod' && (role === 'replica' || product !== undefined),
     )
-    const readAfterLoad = async () => {
-      // A store that the drill has left stopped cannot be measured.
-      const sizes = await Promise.all(stores.map((store) => measureBytes(world, store).catch(() => 0)))
-      return { largestStoreBytes: Math.max(0, ...sizes) }
-    }
-    return Promise.resolve({ readAfterLoad })
+    let measuring: Promise<number> | undefined
+    return Promise.resolve({
+      readAfterLoad() {
+        measuring = measureLargest(world, stores)
+        return Promise.resolve({})
+      },
+      readAtEnd: async () => ({ largestStoreBytes: await measuring }),
+    })
   },
 }

@@ -82,6 +82,10 @@ function keyOf(runbook: Runbook): unknown {
 export async function chooseSpeed(run: Round, runbook: Runbook, kept: AppSpeed | undefined): Promise<AppSpeed | null> {
   if (kept === undefined) return measureSpeed(run, sufficientCapacity(runbook))
   const fitted = fitLoad(runbook, kept)
+  // By Little's law, this many clients in each area suffice to show that the app is still as fast.
+  const clients = Math.ceil((minCapacity(fitted) * kept.latencyMs) / (1000 * runbook.load.from.length)) + 1
+  const first = await run(clients)
+  if (first !== null && canCarry(fitted, first)) return kept
   const quick = await measureSpeed(run, minCapacity(fitted))
   if (quick === null || canCarry(fitted, quick)) return kept
   // The quick measurement may be too low, because the app is slow just after a start. Confirm it with a full one.
@@ -96,17 +100,24 @@ export async function chooseSpeed(run: Round, runbook: Runbook, kept: AppSpeed |
  * prove that requests use the database.
  */
 function needsIdleTraffic({ topology }: Runbook): boolean {
-  const services = monitoredServicesOf(topology).length
-  return topology.writeHosts === undefined || topology.dependencies?.length !== 1 || services > 2
+  const standbys = Object.values(topology.standbyServices ?? {})
+  const isOriginal = ({ service }: Readonly<{ service: string }>): boolean => !standbys.includes(service)
+  const services = monitoredServicesOf(topology).filter(isOriginal).length
+  const dependencies = topology.dependencies?.filter(isOriginal).length
+  return topology.writeHosts === undefined || dependencies !== 1 || services > 2
+}
+
+async function observeIdleTraffic({ world, loaded, progress }: DrillOptions): Promise<void> {
+  if (needsIdleTraffic(loaded.runbook)) await progress.step('Observe the idle stack', () => world.sleep(quietMs))
 }
 
 async function findSpeed(options: DrillOptions): Promise<AppSpeed | null> {
-  const { world, loaded, drillsFolder, progress, signal } = options
+  const { loaded, drillsFolder, progress, signal } = options
   const { runbook } = loaded
   const kept = await readKept(drillsFolder, keptName, keyOf(runbook), appSpeed)
   const title = kept === undefined ? "Measure the app's speed" : 'Check that the app can carry the kept rate'
   const speed = await progress.step(title, () => chooseSpeed((clients) => runRound(options, clients), runbook, kept))
-  if (needsIdleTraffic(runbook)) await world.sleep(quietMs)
+  await observeIdleTraffic(options)
   if (speed === null || signal.aborted) return speed
   if (speed !== kept) await writeKept(drillsFolder, keptName, keyOf(runbook), speed)
   if (kept === undefined) return speed
@@ -134,13 +145,17 @@ export async function calibrate(options: DrillOptions): Promise<LoadedRunbook> {
   return { ...loaded, runbook }
 }
 
-/** An app that has just been restarted is slow at first, and could fall behind a load that it otherwise carries. */
-export async function warmUpAgain(options: DrillOptions): Promise<void> {
-  const { world, loaded, progress } = options
+/**
+ * An app that has just been restarted is slow at first, and could fall behind a load that it otherwise carries.
+ * `calibrate` warms it up only if it has to measure its speed.
+ */
+export async function warmUpUnmeasured(options: DrillOptions): Promise<void> {
+  const { loaded, progress, speed } = options
   const { runbook } = loaded
-  if (!runbook.topology.requests?.length) return
+  const isMeasured = runbook.adjustable !== undefined && speed === undefined
+  if (isMeasured || !runbook.topology.requests?.length) return
   await progress.step('Warm the app up', () =>
     measureSpeed((clients) => runRound(options, clients), sufficientCapacity(runbook)),
   )
-  if (needsIdleTraffic(runbook)) await world.sleep(quietMs)
+  await observeIdleTraffic(options)
 }

@@ -8,7 +8,7 @@ import { caseFolder } from '#evidence/drill-manifest.ts'
 import { monitoredServicesOf, ruleOf, registeredFeatures, stackOfWorld } from '#extensions/registry.ts'
 import { caseResultRows } from '#report/content/cases.ts'
 import { saveCombinedResults } from '#report/stored/past-drill.ts'
-import { casesOf, locationsInCase, type RunbookCase, runbooksToRun, willRun } from '#plan/runbook/cases.ts'
+import { casesOf, locationsInCase, runbooksToRun, willRun } from '#plan/runbook/cases.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import type { AppStateEvidence } from '#schema/record/app-state.ts'
@@ -18,7 +18,7 @@ import { messageOf } from '#util/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
 import { monitorExits } from '#observe/services/exit-monitor.ts'
-import { calibrate, warmUpAgain } from './calibrate.ts'
+import { calibrate, warmUpUnmeasured } from './calibrate.ts'
 import { FreshWorld, type WithFreshWorld } from './fresh-world.ts'
 import { withoutIdleWorkers } from './idle-workers.ts'
 import { findKernelObstacles } from './kernel-obstacles.ts'
@@ -54,10 +54,12 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const obstacles = await findKernelObstacles(stated)
   const unreachedStore = await reportUnreachedStore(stated)
   const busy = await withoutIdleWorkers(stated)
-  const hasLoad = runbooksToRun(busy.runbook).some((runbook) => !runbook.case?.isAtRest)
-  const loaded = hasLoad ? await calibrate({ ...stated, loaded: busy }) : busy
-  const options = { ...stated, startup, unreachedStore, loaded, freshWorld: freshWorldOf({ ...stated, loaded }) }
-  const { progress } = options
+  const surveyed = { ...stated, startup, unreachedStore, loaded: busy }
+  const firstCase = runbooksToRun(busy.runbook)[0]?.case
+  // A case at rest needs no load, and the app is restarted after it.
+  const beginsAtRest = firstCase?.isAtRest === true && !stated.finished?.has(firstCase.name)
+  const options = beginsAtRest ? surveyed : await withFittedLoad(surveyed)
+  const { loaded, progress } = options
   using exits = await monitorExits(options.world)
   if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
   const cases = casesOf(loaded.runbook)
@@ -84,8 +86,7 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
     else if (obstacles.has(name)) result = { name, status: 'unknown', reason: obstacles.get(name)! }
     else if (willRun(runbookCase) && hasFailedAtRest(results) && !runbookCase.isNamed)
       result = { name, status: 'skipped', reason: 'the case at rest failed' }
-    else if (willRun(runbookCase))
-      result = await runner.run(runbookCase, running.indexOf(runbookCase) + 1, running.length)
+    else if (willRun(runbookCase)) result = await runner.run(name, running.indexOf(runbookCase) + 1, running.length)
     else if (isSelected) result = { name, status: 'skipped', reason: skipped }
     if (provider !== undefined) result = { ...result, provider }
     if (runbookCase.runbook.case?.isAtRest) result = { ...result, isAtRest: true }
@@ -97,6 +98,11 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
 
 const hasFailedAtRest = (results: readonly CaseResult[]): boolean =>
   results.some(({ isAtRest, status }) => isAtRest && status === 'fail')
+
+async function withFittedLoad(options: CasesOptions): Promise<CasesOptions> {
+  const fitted = { ...options, loaded: await calibrate(options) }
+  return { ...fitted, freshWorld: freshWorldOf(fitted) }
+}
 
 function freshWorldOf({ withFreshWorld, world, loaded, seed, progress, signal }: CasesOptions): FreshWorld | undefined {
   if (withFreshWorld === undefined) return undefined
@@ -138,7 +144,7 @@ interface Repair {
 }
 
 class CaseRunner {
-  readonly #options: CasesOptions
+  #options: CasesOptions
   #world: RunningWorld
   /** The whole drill's folder, and the state of the world before the first case. */
   #whole: { readonly folder: string; readonly hadLeftoverState: boolean } | undefined
@@ -159,21 +165,25 @@ class CaseRunner {
       await cp(folder, caseFolder((await this.#openWhole(0)).folder, journal.case!), { recursive: true })
   }
 
-  async run(runbookCase: RunbookCase, position: number, count: number): Promise<CaseResult> {
-    const { loaded, progress, signal } = this.#options
-    const { name, runbook } = runbookCase
+  async run(name: string, position: number, count: number): Promise<CaseResult> {
+    const { progress, signal } = this.#options
     if (signal.aborted && this.#previous !== undefined) this.#stopReason ??= 'the drill was interrupted'
     if (this.#stopReason !== null) return { name, status: 'unknown', reason: this.#stopReason }
     progress.caseBegan?.(name, position, count)
     try {
       const restarts = await this.#restoreWorld()
-      if (this.#previous?.isAtRest) await warmUpAgain({ ...this.#options, world: this.#world })
+      if (this.#previous?.isAtRest) {
+        this.#options = await withFittedLoad({ ...this.#options, world: this.#world })
+        await warmUpUnmeasured(this.#options)
+      }
+      const { loaded } = this.#options
+      const runbookCase = casesOf(loaded.runbook).find((candidate) => candidate.name === name)!
       const { journal, survivors, needsRestart, wasOverloaded, evidence } = await runDrill({
         ...this.#options,
         world: this.#world,
         loaded: {
           ...loaded,
-          runbook,
+          runbook: runbookCase.runbook,
           ...(loaded.locations && { locations: locationsInCase(runbookCase, loaded.locations) }),
         },
         case: {

@@ -54,7 +54,10 @@ async function perform(run: Run): Promise<Inspection> {
   const [inspection, ofHosts] = await run.hosts.during(async () => {
     const outcome = await conduct(run)
     run.steps.baseline.refusal.throwIfAborted()
-    return await inspect(run, outcome)
+    const inspected = await inspect(run, outcome)
+    let { evidence } = inspected
+    for (const observed of run.observations) evidence = { ...evidence, ...(await observed.readAtEnd?.()) }
+    return { ...inspected, evidence }
   })
   const result = { ...inspection, evidence: { ...inspection.evidence, ...ofHosts } }
   return run.hosts.signal.aborted ? withoutLostHost(result, run.hosts.signal.reason) : result

@@ -1,4 +1,5 @@
 // Lists the contents of a Postgres server. Definitions come from pg_dump, and rows from COPY.
+import { settleAllOrThrow } from '#util/all-done.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import {
   bySection,
@@ -225,9 +226,9 @@ async function listDatabase(server: ListedServer, database: string, qualifier: s
     return undefined
   })
   const dumpProgram = programIn(server, database, 'pg_dump', '--schema-only', '--create', '--lock-wait-timeout=60000')
-  const dump = await readLines(server, dumpProgram)
-  await server.stream(psql(server, database, listRows.join('\n')), onLine)
-  defineObjects(dump, { name: database, qualifier, owners }, contents)
+  const dumping = readLines(server, dumpProgram)
+  await settleAllOrThrow([dumping, server.stream(psql(server, database, listRows.join('\n')), onLine)])
+  defineObjects(await dumping, { name: database, qualifier, owners }, contents)
 }
 
 /** @throws EnvironmentError unless the account is a superuser, because pg_dump skips some objects for any other */
@@ -248,7 +249,11 @@ export const listContents: ListContents = async (server, contents) => {
   const databases = await findDatabases(server, own).catch(async (error: unknown) => {
     return findDatabases(server, 'template1').catch(() => Promise.reject(error as Error))
   })
-  defineGlobals(await readLines(server, programIn(server, own, 'pg_dumpall', '--globals-only')), contents)
-  for (const database of databases)
-    await listDatabase(server, database, database === own ? '' : `${database}.`, contents)
+  async function listEach(): Promise<void> {
+    for (const database of databases)
+      await listDatabase(server, database, database === own ? '' : `${database}.`, contents)
+  }
+  const globals = readLines(server, programIn(server, own, 'pg_dumpall', '--globals-only'))
+  await settleAllOrThrow([globals, listEach()])
+  defineGlobals(await globals, contents)
 }

@@ -131,7 +131,9 @@ export const replication: Replication = {
     // `trust` is safe, because the network on which a replica connects is shared only with the other region's stores.
     const allow = 'rule="host replication all all trust"; grep -qxF "$rule" "$1" || printf "\\n%s\\n" "$rule" >>"$1"'
     await source.run(['sh', '-c', allow, 'sh', await query(source, 'SHOW hba_file')])
-    await query(source, `ALTER SYSTEM SET wal_keep_size = '${keptWal}'`, 'SELECT pg_reload_conf()', 'CHECKPOINT')
+    const keepWal = [`ALTER SYSTEM SET wal_keep_size = '${keptWal}'`, 'SELECT pg_reload_conf()']
+    // A new replica receives its current segment of the WAL from the beginning, so that should be nearly empty.
+    await query(source, ...keepWal, 'SELECT pg_switch_wal()', 'CHECKPOINT')
   },
   async follow(replica, { host, url }) {
     const { PGUSER: user, PGPORT: port } = variables(url)

@@ -8,6 +8,7 @@ import type { ComposeTopology } from '#compose/topology.ts'
 import type { Stack } from '#extensions/stack.ts'
 import type { Service } from '#schema/topology/service.ts'
 import type { Region } from '#schema/topology/sites.ts'
+import { settleAllOrThrow } from '#util/all-done.ts'
 import type { ReadyOptions } from '#world/deployment.ts'
 import { analyzeRegions } from './analysis.ts'
 import { observeTransfers } from './inventory/succession.ts'
@@ -24,10 +25,16 @@ import { regionA, type SecondRegion } from './topology.ts'
 /** The standby is derived from the data of the setup, before the delays are switched on. */
 async function waitUntilReady(world: ComposeWorld, options: ReadyOptions): Promise<readonly Region[]> {
   if (world.topology.secondRegion === undefined) return composeStack.waitUntilReady(world, options)
-  const started = await startWorkload(world, options)
+  const starting = startWorkload(world, options)
+  // The stores of a snapshot have the data of the setup, and are known to work, so their replicas need not wait for the app.
+  if (!options.isFromSnapshot || options.withoutStandby) await starting
   if (options.withoutStandby) return [regionA]
   const listener = { signal: options.signal, report: (text: string) => options.note?.(text) }
-  const failure = await new RegionOperator(world, started.definition, listener).createStandby()
+  const creating = reloadDefinition(world.topology).then((definition) =>
+    new RegionOperator(world, definition, listener).createStandby(starting),
+  )
+  await settleAllOrThrow([starting, creating])
+  const [started, failure] = await Promise.all([starting, creating])
   if (failure !== undefined) options.say?.(`the standby did not start: ${failure.problem}`)
   return finishStartup(world, started, options)
 }
@@ -62,6 +69,15 @@ export const stackWithRegions: Pick<Stack, 'name'> & Partial<Stack<ComposeTopolo
   recoveryPlan: (topology) => topology.secondRegion && writeRecoveryPlan(topology),
   async operate(world, command, listener) {
     await new RegionOperator(world, await reloadDefinition(world.topology), listener).execute(command)
+  },
+  async completeWorld(world, listener) {
+    if (world.topology.secondRegion === undefined) return
+    await new RegionOperator(world, await reloadDefinition(world.topology), listener).createStandby()
+  },
+  async flushTransfers(world, signal) {
+    if (world.topology.secondRegion === undefined) return false
+    const operator = new RegionOperator(world, await reloadDefinition(world.topology), { signal, report: () => {} })
+    return (await operator.makeStandbyCurrent()).length === 0
   },
   observers: [{ start: observeStandby }, { start: observeTakeover }, { start: observeTransfers }],
   rules: [planWorks, standbyStarts, standbyIdle],

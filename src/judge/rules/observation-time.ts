@@ -15,9 +15,23 @@ import { pass, pending, type Rule } from './rule.ts'
 import { endsInOutage } from '../measure/incidents/breakdowns.ts'
 import { followsEndlessOutage } from './presentation.ts'
 
-/** The shortest time before the first fault. If the RPO allows a lag, the marker keys need that time to replicate. */
-export function minBaselineMs({ runbook, stack }: Pick<MeasurementContext['record'], 'runbook' | 'stack'>): number {
-  const lagMs = runbook.objectives.rpo ?? (runbook.topology.regions.length > 1 ? policy.assumedLagMs : 0)
+type BaselineFacts = Pick<MeasurementContext['record'], 'runbook' | 'stack' | 'evidence'>
+
+/**
+ * If the RPO allows a lag, the marker keys need that time to replicate. Once they are known to have arrived, it is enough
+ * to have the writes that show which tables and folders receive every key.
+ */
+function replicationWaitMs({ runbook, evidence }: BaselineFacts): number {
+  const { objectives, topology, load } = runbook
+  const lagMs = objectives.rpo ?? (topology.regions.length > 1 ? policy.assumedLagMs : 0)
+  const controlMs = (1000 * policy.expectedControlWrites) / (load.rate * (1 - load.reads))
+  return evidence.haveMarkersArrived ? Math.min(lagMs, controlMs) : lagMs
+}
+
+/** The shortest time before the first fault. */
+export function minBaselineMs(record: BaselineFacts): number {
+  const { runbook, stack } = record
+  const lagMs = replicationWaitMs(record)
   const minMs = stack.isJudgedByTraffic ? policy.trafficBaselineMs : policy.minBaselineMs
   const windowFilledMs = isRateLowered(runbook) ? (1000 * policy.minWindowOperations) / runbook.load.rate : 0
   return Math.min(Math.max(lagMs, minMs, windowFilledMs), policy.maxBaselineMs)

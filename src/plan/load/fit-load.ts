@@ -1,6 +1,6 @@
 // Fits the load of a built-in runbook to the measured speed of an app. Pure.
 import { describeStack } from '#extensions/registry.ts'
-import { type AppSpeed, type Calibration, finalRateOf } from '#schema/runbook/calibration.ts'
+import { type AppSpeed, type Calibration, defaultFinalRate, finalRateOf } from '#schema/runbook/calibration.ts'
 import { genericDefaults } from '#schema/runbook/generic-defaults.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import type { Path } from '#schema/runbook/runbook-steps.ts'
@@ -18,6 +18,10 @@ const headroom = 4
  * `headroom`, because the backlog comes from the lower rate before the heal, and a light load has no probe writes.
  */
 const headroomAfterHeal = 2
+/** The final sample of any other load has probe writes, but no backlog to clear. */
+const headroomOfSample = 3
+/** At this rate, a sample without errors is complete within the shortest observation, even after a wait for steady. */
+const maxSampleRate = 60
 /**
  * A load that was fitted earlier is reused as long as the app still has this fraction of the required headroom. The
  * tolerance is needed because two measurements of an app's speed always differ.
@@ -44,9 +48,21 @@ export function withAdjustableLoad(runbook: Runbook, context: LimitContext): Run
   return { ...runbook, adjustable: hasDefaultTimeout && hasDefaultLimit ? 'rate-and-latency' : 'rate' }
 }
 
+/** The highest rate to which the load may rise at the end, and the headroom that the app needs for that. */
+function finalLoadOf(runbook: Runbook): Readonly<{ rate: number; headroom: number }> | undefined {
+  const { traits, topology, load, calibration } = runbook
+  if (traits?.hasLightLoad) return { rate: finalRateOf(runbook)!, headroom: headroomAfterHeal }
+  // The measurement of the app's speed shows neither how many jobs its workers can do, nor its rate limit.
+  const hasHiddenLimit = (topology.effect ?? topology.rateLimit ?? topology.possibleWorkers?.[0]) !== undefined
+  const isFastEnough = (calibration?.builtInRate ?? load.rate) >= defaultFinalRate
+  if (hasHiddenLimit || isFastEnough || runbook.adjustable === undefined || traits?.hasUnplannedSteps) return undefined
+  return { rate: calibration?.finalRate ?? maxSampleRate, headroom: headroomOfSample }
+}
+
 /** The capacity at which an app gets the rates that the runbook states. */
 export function sufficientCapacity(runbook: Runbook): number {
-  return Math.max(headroom * runbook.load.rate, headroomAfterHeal * (finalRateOf(runbook) ?? 0))
+  const final = finalLoadOf(runbook)
+  return Math.max(headroom * runbook.load.rate, final === undefined ? 0 : final.headroom * final.rate)
 }
 
 /** The capacity that an app needs in order to keep a load that was fitted earlier. */
@@ -92,11 +108,18 @@ export function fitLoad(stated: Runbook, { latencyMs, capacity }: AppSpeed): Run
   const { adjustable, 'steady-state-hypothesis': hypothesis } = stated
   const rate = chooseRate(stated, capacity / headroom, stated.load.rate)
   const calibration: Calibration = { latencyMs, capacity, rate, builtInRate: stated.load.rate }
-  const finalRate = finalRateOf(stated)
-  if (finalRate !== undefined)
-    calibration.finalRate = Math.max(rate, chooseRate(stated, capacity / headroomAfterHeal, finalRate))
-  if (rate === stated.load.rate && calibration.finalRate === finalRate) return { ...stated, calibration }
-  const load = { ...stated.load, rate, sample: stated.load.sample ?? chooseSample(calibration.finalRate ?? rate) }
+  const final = finalLoadOf(stated)
+  if (final !== undefined)
+    calibration.finalRate = Math.max(rate, chooseRate(stated, capacity / final.headroom, final.rate))
+  // A light load is too low to measure anything, so its final rate decides on the sample and the limits.
+  const isLight = stated.traits?.hasLightLoad === true
+  if (rate === stated.load.rate && (!isLight || calibration.finalRate === final?.rate))
+    return { ...stated, calibration }
+  const load = {
+    ...stated.load,
+    rate,
+    sample: stated.load.sample ?? chooseSample(isLight ? calibration.finalRate! : rate),
+  }
   const p99Ms = 500 * Math.ceil((p99Factor * latencyMs) / 500)
   if (adjustable === 'rate' || p99Ms <= hypothesis.p99) return { ...stated, calibration, load }
   return {

@@ -1,4 +1,5 @@
 // Gives a move or a restore its first case, which takes the same steps without load. Pure.
+import { longestDefaultTimeoutMs } from '#schema/load/trial.ts'
 import type { Runbook, SingleStep } from '#schema/runbook/runbook.ts'
 import {
   alertLeaves,
@@ -72,9 +73,11 @@ export function withoutLoad(runbook: Runbook): Runbook {
     const { backlog: _backlog, ...fault } = step.fault
     return { ...rest, fault }
   }
+  // The app's speed is measured only later, so a slow one must get the longest time that it could be given.
+  const timeout = runbook.adjustable === 'rate-and-latency' ? longestDefaultTimeoutMs : runbook.load.timeout
   return {
     ...runbook,
-    load: { ...runbook.load, 'probe-writes': false },
+    load: { ...runbook.load, 'probe-writes': false, timeout },
     method: mapSteps(runbook.method, adapt),
     rollback: runbook.rollback.map(adapt),
     failover: runbook.failover && failoverLeaves(runbook).map(({ step }) => adapt(step)),

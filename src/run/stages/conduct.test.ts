@@ -212,8 +212,8 @@ function silenceTheWan({ gateway }: FakeWorld): void {
 
 void test("times the end of the load by the harness's clock if the WAN is lost, and records that", async () => {
   const { load, received } = await run({ method: [{ hold: '60ms' }] }, undefined, silenceTheWan)
-  // The load begins 300 ms after the first answer, and ends 500 ms after the hold.
-  assert.ok(load !== null && load.toNs - load.fromNs > 255_000_000n, `${load?.fromNs} to ${load?.toNs}`)
+  // The load begins 300 ms after the first answer, and ends 300 ms after the hold.
+  assert.ok(load !== null && load.toNs - load.fromNs > 55_000_000n, `${load?.fromNs} to ${load?.toNs}`)
   assert.match(received.join('\n'), /clock-lost: the gateway is unreachable/)
 })
 

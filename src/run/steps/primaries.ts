@@ -1,6 +1,8 @@
 // Finds the primary of a data set, from the stack's epochs if it has them and otherwise from its members' claims.
 import { dataSetsOf, describeStack, readRoles, stackOfWorld } from '#extensions/registry.ts'
 import type { OperatorCommand } from '#extensions/stack.ts'
+import { type Chooser, resolveAction } from '#plan/runbook/role-targets.ts'
+import type { ActionSpec } from '#schema/runbook/runbook.ts'
 import type { DataSet, Member } from '#schema/topology/data-set.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -23,6 +25,20 @@ export async function hasSeveralWriters(world: RunningWorld, dataSet: DataSet): 
   if (stack.epoch === undefined) return (await readPrimaries(world, dataSet)).length > 1
   const current = await stack.epoch(world, dataSet)
   return current?.isActive === true && current.writableRegions.some((region) => region !== current.region)
+}
+
+/** Resolves a destination that the action names by its role. @throws TargetUnresolved */
+export async function resolveCommand(
+  world: RunningWorld,
+  action: ActionSpec,
+  choose: Chooser,
+): Promise<OperatorCommand> {
+  const dataSets = dataSetsOf(world.topology)
+  const dataSet = dataSets.find(({ name }) => name === action['data-set']) ?? dataSets[0]
+  const roles = action.to === 'standby' ? await readRoles(world, dataSet) : { members: [] }
+  const { to = null } = resolveAction(dataSet.topology, action, roles, choose)
+  const { kind, force, outcomes } = action
+  return { kind, to, force, outcomes, acceptDataLoss: action['accept-data-loss'], dataSet: action['data-set'] }
 }
 
 /** Returns the reason why the command would move no primary, or null if it would. */

@@ -1,8 +1,10 @@
 // Executes a runbook's method and rollback, and records the start and end time of each step.
 import { requireNoUnhealedFault } from '#chaos/unhealed.ts'
+import { findUnsteadyAreas } from '#judge/measure/incidents/steady-state.ts'
 import type { ExecutedStep } from '#judge/measure/record.ts'
 import {
   branchesOf,
+  isLastDisturbance,
   type LeafStep,
   mayDisturb,
   methodLeaves,
@@ -10,12 +12,10 @@ import {
   rollbackLeaves,
   trafficCommandOf,
 } from '#schema/runbook/runbook-steps.ts'
-import { formatMs } from '#schema/values.ts'
 import { policy } from '#judge/policy.ts'
-import { describeMembers, hasRole, resolveAction, resolveTarget, TargetUnresolved } from '#plan/runbook/role-targets.ts'
-import { backupWaitMs } from '#plan/runbook/duration.ts'
+import { describeMembers, hasRole, resolveTarget, TargetUnresolved } from '#plan/runbook/role-targets.ts'
 import { kindOf, titleOf } from '#schema/runbook/titles.ts'
-import { dataSetsOf, readRoles, stackOfWorld } from '#extensions/registry.ts'
+import { readRoles, stackOfWorld } from '#extensions/registry.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import type { ActionSpec, AwaitedEvent } from '#schema/runbook/runbook.ts'
 import type { Overrides, TrafficCommand } from '#schema/steering/commands.ts'
@@ -53,13 +53,14 @@ import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { requireReachableTarget } from './lost-region.ts'
 import { confirmManualStep } from './manual-step.ts'
+import { mayFlushTransfers, transferMarkers } from './marker-transfer.ts'
 import { moveTraffic, resolveRegions } from './move-traffic.ts'
 import { ProbeWaits } from './probe-waits.ts'
 import { runRecoveryPlan } from './recovery-plan.ts'
 import { describePosition, trackStepStatus } from './step-status.ts'
 import type { StepsContext } from './steps-context.ts'
 import { SurvivorReader } from './survivors.ts'
-import { explainRedundancy } from './primaries.ts'
+import { explainRedundancy, resolveCommand } from './primaries.ts'
 
 export class StepRunner {
   readonly countedAreas: CountedAreas
@@ -117,15 +118,17 @@ export class StepRunner {
 
   /** @throws StepFailed, Interrupted */
   async method(provider?: { conduct(signal: AbortSignal): Promise<void> }): Promise<void> {
-    const { runbook, progress, leadInMs } = this.#context
+    const { runbook, leadInMs } = this.#context
     const { signal } = this.#main
     if (leadInMs !== undefined) await pause(leadInMs, signal)
-    const backupMs = backupWaitMs(runbook)
-    if (backupMs > 0)
-      await progress.step(`Wait ${formatMs(backupMs)} for a backup of the marker keys`, () => pause(backupMs, signal))
+    const transfer = transferMarkers(this.#context, this, signal)
+    // The holds at the start of the method pass during a flush. Only an interruption rejects, which ends those too.
+    if (provider === undefined && mayFlushTransfers(runbook)) transfer.catch(() => {})
+    else await transfer
     if (provider !== undefined) return await provider.conduct(signal)
     const leaves = methodLeaves(runbook)
     for (const [index, step] of runbook.method.entries()) {
+      if (step.hold === undefined) await transfer
       const branches = branchesOf(step, ['method', index])
       const leaf = leaves.find((candidate) => candidate.at === `method[${index}]`)
       // This precedes all branches, because their waits would otherwise count towards their timeouts.
@@ -133,6 +136,7 @@ export class StepRunner {
       if (branches.length > 0) await runParallel(branches, this.#main, this.#perform.bind(this))
       else if (leaf !== undefined) await this.#perform(leaf, this.#main)
     }
+    await transfer
     throwIfInterrupted(signal)
   }
 
@@ -273,14 +277,9 @@ export class StepRunner {
   }
 
   async #commandOf(at: string, action: ActionSpec): Promise<OperatorCommand> {
-    const { world } = this.#context
-    const dataSets = dataSetsOf(world.topology)
-    const dataSet = dataSets.find(({ name }) => name === action['data-set']) ?? dataSets[0]
-    const roles = action.to === 'standby' ? await readRoles(world, dataSet) : { members: [] }
-    const { to = null } = resolveAction(dataSet.topology, action, roles, this.scopeOf(at).choose)
-    this.#commands.set(at, { command: { kind: action.kind, to } })
-    const { kind, force, outcomes } = action
-    return { kind, to, force, outcomes, acceptDataLoss: action['accept-data-loss'], dataSet: action['data-set'] }
+    const command = await resolveCommand(this.#context.world, action, this.scopeOf(at).choose)
+    this.#commands.set(at, { command: { kind: command.kind, to: command.to } })
+    return command
   }
 
   /** Waits for all commands with `wait: false`, and extends their steps so that new epochs are attributed to them. */
@@ -294,8 +293,9 @@ export class StepRunner {
 
   /** Keeps the load running while a rule is pending. @throws Interrupted */
   async waitForVerdict(note: Note): Promise<void> {
-    const { signal } = this.#context
-    await this.judge.waitForVerdict({ signal, note })
+    // An app that is still recovering must not be given more to do.
+    if ((await this.judge.check(findUnsteadyAreas)).length === 0) await this.#context.collector.raiseRate()
+    await this.judge.waitForVerdict({ signal: this.#context.signal, note })
   }
 
   get changes(): Changes {
@@ -360,7 +360,7 @@ export class StepRunner {
     if (step.heal !== undefined) {
       await this.liveFaults.heal(step.heal, note)
       await this.syncTraffic(note)
-      if (!branch.rollingBack) for (const load of this.#context.collector.loads) await load.raiseRate()
+      if (!branch.rollingBack && this.#context.runbook.traits?.hasLightLoad) await this.#context.collector.raiseRate()
       this.#events.expectOnset(null)
       branch.isUnsettled = false
       if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
@@ -443,7 +443,8 @@ export class StepRunner {
     const members = describeMembers(world.topology, spec.target, roles)
     const faultStep = faultStepOf(step, this.#context, this.judge, { ...branch, note })
     const onset = await this.liveFaults.inject(spec, note, step.fault!.target, members, faultStep)
-    if (step.until === 'measured') for (const load of this.#context.collector.loads) await load.raiseRate()
+    if (step.until === 'measured' && this.#context.runbook.traits?.hasLightLoad)
+      await this.#context.collector.raiseRate()
     // Writes acked during the injection do not show recovery.
     branch.disturbedNs = onset.lastNs
     if (spec.kind === 'command' && !spec.background) this.#events.expectOnset(onset.firstNs)
@@ -482,6 +483,7 @@ export class StepRunner {
   async #runCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
     await this.#beforeDisturbance(branch, false)
     await this.#sendCommand(at, action, branch, note)
+    await this.#events.noteMove()
     branch.isUnsettled = false
   }
 
@@ -503,7 +505,7 @@ export class StepRunner {
     this.#startedNs.set(at, branch.disturbedNs)
     // A shipped stack announces the containers that it stops.
     using _stops = hasPods(world.topology) ? this.liveFaults.expectStops(collector.clock) : undefined
-    const command = await this.#commandOf(at, action)
+    const command = { ...(await this.#commandOf(at, action)), isLastMove: isLastDisturbance(runbook, at) }
     const recorder = recordCommand(collector, action.kind, progress, (sentNs) => {
       branch.disturbedNs = sentNs
       this.#startedNs.set(at, sentNs)

@@ -111,6 +111,8 @@ export const evidence = z.object({
   effects: effectEvidence.optional(),
   /** Absent unless an HTTP workload has a read. */
   paths: pathEvidence.optional(),
+  /** Set if the replicas and the periodic copies were seen to have the marker keys before the first step. */
+  haveMarkersArrived: z.literal(true).optional(),
   /** When the oldest of the last complete copies of files before a failover began, in ms from the origin. */
   copiedMs: z.number().optional(),
   clients: z.array(clientFacts).readonly().optional(),

@@ -17,7 +17,7 @@ export type AppSpeed = z.infer<typeof appSpeed>
 export const calibration = appSpeed.extend({
   rate: z.number(),
   builtInRate: z.number(),
-  /** For a light load, the rate once the fault is over. */
+  /** The rate of the final sample, if the load rises for it. */
   finalRate: z.number().optional(),
   /** Set if the latency limit was raised, and the timeout with it. */
   p99Ms: z.number().optional(),
@@ -32,11 +32,14 @@ interface PlannedLoad extends Calibrated {
 }
 
 /** In requests per second. It equals the rate of the `database-failover` runbook. */
-const defaultFinalRate = 40
+export const defaultFinalRate = 40
 
-/** The rate from the first heal or the end of a downtime onwards; undefined unless the load rises then. */
+/**
+ * The rate of the final sample; undefined unless the load rises for it. A light load does so at the first heal or at the
+ * end of a downtime, and any other after the last step.
+ */
 export function finalRateOf({ load, traits, calibration: own }: PlannedLoad): number | undefined {
-  return traits?.hasLightLoad ? (own?.finalRate ?? Math.max(defaultFinalRate, load.rate)) : undefined
+  return own?.finalRate ?? (traits?.hasLightLoad ? Math.max(defaultFinalRate, load.rate) : undefined)
 }
 
 export function isRateLowered({ calibration: own }: Calibrated): boolean {

@@ -130,6 +130,12 @@ export function mayDisturb(step: SingleStep): boolean {
   return (fault ?? action ?? exec ?? http ?? fence ?? manual ?? trafficCommandOf(step)) !== undefined
 }
 
+/** Whether the drill is certain to take no fault, command or script after this step of its method. */
+export function isLastDisturbance(runbook: Runbook, at: string): boolean {
+  const last = allLeaves(runbook).findLast(({ step }) => mayDisturb(step) && step.skipped === undefined)
+  return !runbook.traits?.hasUnplannedSteps && last?.at === at
+}
+
 /**
  * If all faults and commands of the method are skipped, so that the drill would test nothing, returns the first of
  * them.

@@ -62,6 +62,7 @@ void test("a team's plan begins with its alert, counts each write without a row 
   assert.ok(Math.abs(alertMs - detectionMs) <= 2000)
   for (const rule of ['alert-fires', 'plan-works']) assert.equal(resultOf(journal, rule).status, 'pass', rule)
   assert.match(await app.firedrill(0, 'report'), /largest\s+store\s+had\s+[\d.]+\s+MB/)
+  assert.match(await app.firedrill(0, 'report', '--verbose'), /Time spent: [\d.]+ s\n.* s {2}Request a failback\n/s)
   const page = app.read('drills/latest/recovery-plan.md')
   assert.match(page, /AppDown.*Run our promotion\n\n```sh\ndocker exec .*psql -h localhost -U notes -c /s)
   assert.equal(page.match(/\*\*Time:\*\* \d/g)?.length, page.match(/^### /gm)!.length, page)

@@ -60,6 +60,28 @@ test('the rate after the heal stays within the capacity of the app', async () =>
   )
 })
 
+test('one round confirms an earlier rate, even for a distant app', async () => {
+  const rounds: number[] = []
+  const run = async (clients: number) => ({ latencyMs: 150, capacity: (1000 * rounds.push(clients) * clients) / 150 })
+  const kept = { latencyMs: 150, capacity: 200 }
+  assert.equal(await chooseSpeed(run, await builtIn(), kept), kept)
+  assert.equal(rounds.length, 1)
+})
+
+test('a low built-in rate rises for the final sample, unless a limit of the app is unknown', async () => {
+  const runbook = await builtIn()
+  const withWorker = { ...runbook, load: { ...runbook.load, rate: 20 } }
+  const low = { ...withWorker, topology: { ...runbook.topology, possibleWorkers: undefined } }
+  const plan = (stated: typeof runbook, capacity: number) => {
+    const fitted = fitLoad(stated, { latencyMs: 50, capacity })
+    return [fitted.load.rate, finalRateOf(fitted), fitted.load.sample]
+  }
+  assert.deepEqual(plan(low, 500), [20, 60, undefined])
+  assert.deepEqual(plan(low, 60), [10, 20, 120])
+  assert.deepEqual(plan({ ...low, load: runbook.load }, 500), [40, undefined, undefined])
+  assert.deepEqual(plan(withWorker, 500), [20, undefined, undefined])
+})
+
 test('only the settings that the user has left open are fitted, and objectives stay measurable', async () => {
   const fitted = async (...set: string[]) => {
     const { load, 'steady-state-hypothesis': steady } = fitLoad(await builtIn(...set), { latencyMs: 900, capacity: 2 })

@@ -4,18 +4,16 @@ import type { Definition } from '#compose/load/definition.ts'
 import { isStarting, removeDelays } from '#compose/start/startup.ts'
 import type { ComposeTopology } from '#compose/topology.ts'
 import type { PrepareContext, PreparedStack, ResetSupport } from '#world/deployment.ts'
-import { removeStandbyState } from '../operator/state.ts'
 import { withSharedVolumes } from './volumes.ts'
 
 function withNewStandby(reset: ResetSupport<ComposeTopology>): ResetSupport<ComposeTopology> {
   return {
     ...reset,
-    forget: removeStandbyState,
     lacksStandby: isStarting,
-    async start(world, signal, note) {
+    async start(world, options) {
       // The standby is then derived under the same conditions as in a new world.
       await removeDelays(world)
-      await reset.start(world, signal, note)
+      await reset.start(world, options)
     },
   }
 }

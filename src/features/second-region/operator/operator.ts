@@ -52,14 +52,16 @@ export class RegionOperator {
   }
 
   /**
-   * Gives a new world its standby. If the app does not start there, the world is usable without it, so that a
-   * drill can report that. @throws EnvironmentError
+   * Gives the world its standby, unless it has one. If the app does not start there, the world is usable without it, so that a
+   * drill can report that.
+   * @param appStarted the files are copied only after this has resolved, because the app may have to create them
+   * @throws EnvironmentError
    */
-  async createStandby(): Promise<StandbyFailure | undefined> {
+  async createStandby(appStarted?: Promise<unknown>): Promise<StandbyFailure | undefined> {
     const state = await readStandbyState(this.#world)
     if (state.hasStandby || (await readPrimaryRegion(this.#world)) !== regionA) return state.standbyFailure
     try {
-      await this.#makeStandby()
+      await this.#makeStandby(appStarted)
       return undefined
     } catch (error) {
       if (!(error instanceof StartFailed)) throw error
@@ -71,7 +73,7 @@ export class RegionOperator {
   }
 
   /** Executes a switchover or a failback. @throws EnvironmentError if it is refused, or one of its steps fails */
-  async execute({ kind, to: stated }: OperatorCommand): Promise<void> {
+  async execute({ kind, to: stated, isLastMove }: OperatorCommand): Promise<void> {
     const from = await readPrimaryRegion(this.#world)
     const to = stated ?? regionA
     if (to === from) throw new EnvironmentError(`region ${to} is already the primary`)
@@ -79,6 +81,9 @@ export class RegionOperator {
     if (fault !== undefined) throw new EnvironmentError(`a ${kind} needs both regions. Heal the fault ${fault} first`)
     await this.#listener.onSend?.(dataSetName, to)
     await this.#switchOver(from, to)
+    // Unless it runs the app, a standby serves only the next move. The next drill builds it if it is missing.
+    const isStandbyUnused = isLastMove === true && !this.#hasStandbyApps
+    if (to === regionA && !isStandbyUnused) await this.#makeStandby()
     this.#listener.report(`region ${to} is the primary`)
   }
 
@@ -101,10 +106,14 @@ export class RegionOperator {
         ? [attempt(replicated, dumpAgain())]
         : this.#stores.map((store) => attempt([store.name], store.catchUp(regionA, regionB)))
     const ofFiles = [...Map.groupBy(copies, ({ service }) => service)].map(([service, own]) =>
-      attempt(own.map(locationOf), this.#copyNow(regionB, [service])),
+      attempt(own.map(locationOf), this.#copyNow(regionB, 'follow', [service])),
     )
     await settleAllOrThrow([...ofStores, ...ofFiles])
     return stale
+  }
+
+  get #hasStandbyApps(): boolean {
+    return this.#plan.pattern === 'active-passive' || this.#plan.pattern === 'one-writer'
   }
 
   async #findOutages(): Promise<readonly string[]> {
@@ -119,24 +128,21 @@ export class RegionOperator {
     const hasReplicas = hasStandby && from === regionA && this.#plan.pattern !== 'backup'
     if (!hasReplicas) {
       await this.#stop(this.#instancesIn(to).filter((instance) => !this.#servesBothRegions(instance)))
-      await this.#startCopying(from, to)
       await this.#createReplicas(from, to)
     }
     await this.#step('drain', `Stop the app in region ${formatList(serving)}`, () => this.#stopApps(serving))
     await this.#compareData(to, 'stopped', `Take a manifest of region ${from}`)
     await this.#step('catch-up', `Wait until region ${to} has every write and file`, () =>
-      settleAllOrThrow([...this.#stores.map((store) => store.catchUp(from, to)), this.#copyNow(to)]),
+      settleAllOrThrow([...this.#stores.map((store) => store.catchUp(from, to)), this.#copyNow(to, 'finish')]),
     )
     await this.#compareData(to, 'current', `Check that the data of region ${from} stands still`)
     await this.#step('fence', `Stop ${formatList(namesOf(this.#storesIn(from)))}`, async () => {
       await writeStandbyState(this.#world, { hasStandby: false })
       await this.#stop(this.#storesIn(from))
-      await this.#inCopiers(to, 'unfollow')
     })
     await this.#promote(to)
     await this.#compareData(to, 'promoted', `Compare the data of region ${to}`)
     await this.#serveFrom(to)
-    if (to === regionA) await this.#makeStandby()
   }
 
   /** Region a is always rebuilt from a snapshot, so only a move to region b tests the transfers. */
@@ -146,14 +152,14 @@ export class RegionOperator {
   }
 
   /** Brings region b into the state of the pattern. None of the user's services runs there. */
-  async #makeStandby(): Promise<void> {
+  async #makeStandby(appStarted?: Promise<unknown>): Promise<void> {
     const { pattern } = this.#plan
-    // The files come first, because a replica may need one of them, such as a key, when it starts.
-    await this.#startCopying(regionA, regionB)
-    if (pattern === 'backup') await this.#startDumping()
-    else await this.#createReplicas(regionA, regionB)
+    if (pattern === 'backup')
+      await settleAllOrThrow([this.#startCopying(regionA, regionB, appStarted), this.#startDumping()])
+    else await this.#createReplicas(regionA, regionB, appStarted)
+    await appStarted
     await writeStandbyState(this.#world, { hasStandby: true })
-    if (pattern === 'backup' || pattern === 'pilot-light') return
+    if (!this.#hasStandbyApps) return
     if (pattern === 'one-writer') await this.#pointWritersAt(regionA)
     await this.#startApps(regionB, { mustStayUp: true })
     // Catching up fails if the app has written to a replica, as an administrator of MariaDB can.
@@ -162,13 +168,16 @@ export class RegionOperator {
     await this.#moveTraffic([], `Send the users near region ${regionB} to it`)
   }
 
-  async #createReplicas(from: Region, to: Region): Promise<void> {
-    const names = formatList(namesOf(this.#storesIn(to)))
-    await this.#step('replication', `Make ${names} a replica, from a snapshot of region ${from}`, async () => {
+  /** Also starts copying the files, because a replica may need one of them, such as a key, when it starts. */
+  async #createReplicas(from: Region, to: Region, appStarted?: Promise<unknown>): Promise<void> {
+    const copying = this.#startCopying(from, to, appStarted)
+    const title = `Make ${formatList(namesOf(this.#storesIn(to)))} a replica, from a snapshot of region ${from}`
+    const replicating = this.#step('replication', title, async () => {
+      await settleAllOrThrow(this.#stores.map((store) => store.createReplica(from, to, copying)))
       // Release the servers only after their data has been replaced, so that no heal can start them earlier.
-      for (const store of this.#stores) await store.createReplica(from, to)
       await liftFence(this.#world, this.#storesIn(to))
     })
+    await settleAllOrThrow([copying, replicating])
   }
 
   async #startDumping(): Promise<void> {
@@ -178,7 +187,7 @@ export class RegionOperator {
       for (const store of this.#stores) await store.startDumping()
       const dumpers = this.#plan.replicated.map(dumperOf)
       await this.#launch([...this.#copiersIn(regionA, dumpers), ...this.#copiersIn(regionB, dumpers)])
-      await this.#copyNow(regionB, dumpers)
+      await this.#copyNow(regionB, 'follow', dumpers)
     })
   }
 
@@ -268,12 +277,7 @@ export class RegionOperator {
     return [...new Set(services)].map((service) => instanceIn(this.#world, region, copierOf(service)))
   }
 
-  #inCopiers(region: Region, command: 'follow' | 'unfollow', services?: string[]): Promise<unknown> {
-    const copiers = this.#copiersIn(region, services)
-    return Promise.all(copiers.map((copier) => runIn(this.#world, copier, ['firedrill-copy', command])))
-  }
-
-  async #startCopying(from: Region, to: Region): Promise<void> {
+  async #startCopying(from: Region, to: Region, appStarted?: Promise<unknown>): Promise<void> {
     const { copies } = this.#plan
     if (copies.length === 0) return
     for (const store of this.#stores) await store.checkCopies(from)
@@ -282,6 +286,7 @@ export class RegionOperator {
       `Copy ${formatList(copies.map(({ service, path }) => `${service}:${path}`))} to region ${to} periodically`,
       async () => {
         await this.#launch([...this.#copiersIn(from), ...this.#copiersIn(to)])
+        await appStarted
         for (const [index, { service, path }] of copies.entries()) {
           const { exitCode } = await this.#world.exec(instanceIn(this.#world, from, copierOf(service)), [
             'test',
@@ -294,13 +299,16 @@ export class RegionOperator {
             this.#definition.file.describe({ path: ['second-region', 'copy', index], message }),
           )
         }
-        await this.#copyNow(to)
+        await this.#copyNow(to, 'follow')
       },
     )
   }
 
-  async #copyNow(to: Region, services?: string[]): Promise<void> {
-    await retryUntilSuccess(() => this.#inCopiers(to, 'follow', services), retryMs, { signal: this.#signal })
+  /** @param command whether the copiers go on periodically, or stop afterwards */
+  async #copyNow(to: Region, command: 'follow' | 'finish', services?: string[]): Promise<void> {
+    const copiers = this.#copiersIn(to, services)
+    const copy = () => Promise.all(copiers.map((copier) => runIn(this.#world, copier, ['firedrill-copy', command])))
+    await retryUntilSuccess(copy, retryMs, { signal: this.#signal })
   }
 
   #instancesIn(region: Region): readonly Instance[] {

@@ -73,19 +73,25 @@ export class ReplicatedStore {
     refuseCopyOfData(this.#definition, this.name, (await findOwnPaths(this.#serverIn(region)))!)
   }
 
-  /** Replaces the data of the stopped server in `to`, and proves that it is read-only and receives writes. */
-  async createReplica(from: Region, to: Region): Promise<void> {
+  /**
+   * Replaces the data of the stopped server in `to`, and proves that it is read-only and receives writes.
+   * @param beforeStart the server starts only after this has resolved
+   */
+  async createReplica(from: Region, to: Region, beforeStart: Promise<unknown>): Promise<void> {
     const [source, replica] = [this.#serverIn(from), this.#serverIn(to)]
     await this.#replication.prepareSource(source)
     await this.#copyDataFolder(from, to)
     const options = this.#replication.options?.asReplica(source).join(' ')
     if (options !== undefined)
       await this.#world.writeFile(this.instanceIn(to), replicaOptionsFile, options, optionsFileMode)
+    await beforeStart
     await this.#start(to)
     await this.#replication.follow(replica, source)
     await this.catchUp(from, to)
     if (!(await this.#replication.refusesWrites(replica)))
       throw new EnvironmentError(`${this.instanceIn(to).service} accepts writes, so it is no safe replica`)
+    // Docker's own first check may be half a minute away.
+    await this.#world.runHealthCheck(this.instanceIn(to))
   }
 
   /** Resolves once the replica has applied all that was written before this call. */

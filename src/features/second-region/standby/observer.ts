@@ -36,15 +36,20 @@ async function findLateExit(world: ComposeWorld): Promise<StandbyFailure | undef
   return standbyFailure
 }
 
+/** The memory affects no verdict, so the report omits it after an error, such as the exit of a container. */
 async function measureMemory(world: ComposeWorld): Promise<RegionEvidence['standby']> {
   const own = world.topology.instances.filter(({ site }) => site === regionB)
-  const running = (await world.containers()).filter((facts) => facts.state === 'running' && includesTarget(own, facts))
-  const measuring = running.map(async (container) => ({
-    service: container.service,
-    memoryBytes: (await world.statistics(container)).memoryBytes,
-  }))
-  // The memory affects no verdict, and the report omits it if a container stopped meanwhile.
-  return Promise.all(measuring).catch(() => undefined)
+  try {
+    const containers = await world.containers()
+    const running = containers.filter((facts) => facts.state === 'running' && includesTarget(own, facts))
+    const measuring = running.map(async (container) => ({
+      service: container.service,
+      memoryBytes: (await world.statistics(container)).memoryBytes,
+    }))
+    return await Promise.all(measuring)
+  } catch {
+    return undefined
+  }
 }
 
 /** A service outside the regions has no pod, so the traffic to it is recorded under its addresses. */
@@ -59,7 +64,8 @@ export async function observeStandby(scope: ObserverScope): Promise<Observation 
   const world = scope.world as ComposeWorld
   const { secondRegion } = world.topology
   if (secondRegion === undefined) return undefined
-  const standby = await measureMemory(world)
+  // Docker takes a second for this, so it is awaited only with the first reading of the drill.
+  const standby = measureMemory(world)
   let { standbyFailure } = await readStandbyState(world)
   let isUndisturbed = true
   const outsideServices = await readOutsideServices(world)
@@ -72,7 +78,7 @@ export async function observeStandby(scope: ObserverScope): Promise<Observation 
   // The first reading has every lookup since the world started, so its period must begin before the drill.
   let readMs = -1
   const nowMs = async (): Promise<number> => Math.round(sinceMs(scope.originNs, await world.wan.clockNs()))
-  async function read(): Promise<Evidence> {
+  async function readLookups(): Promise<void> {
     const [fromMs, beganMs] = [readMs, await nowMs()]
     const totals = await world.wan.readThirdPartyLookups()
     const toMs = await nowMs()
@@ -84,9 +90,13 @@ export async function observeStandby(scope: ObserverScope): Promise<Observation 
       counts.set(key, count)
     }
     readMs = beganMs
+  }
+
+  async function read(): Promise<Evidence> {
+    await readLookups()
     if (isUndisturbed) standbyFailure ??= await findLateExit(world)
     const standbyCalls = { outsideServices, lookups: [...lookups] }
-    return { custom: { standby, standbyFailure, standbyCalls } satisfies RegionEvidence }
+    return { custom: { standby: await standby, standbyFailure, standbyCalls } satisfies RegionEvidence }
   }
 
   async function watchIdleStandby(): Promise<readonly string[]> {
@@ -94,7 +104,7 @@ export async function observeStandby(scope: ObserverScope): Promise<Observation 
     const isOver = readMs >= idleWatchMs || standbyFailure !== undefined
     return isOver ? [] : [`${Math.ceil((idleWatchMs - readMs) / 1000)} s left`]
   }
-  await read()
+  await readLookups()
   return {
     read,
     readBeforeStep: () => read().finally(() => (isUndisturbed = false)),
@@ -103,7 +113,7 @@ export async function observeStandby(scope: ObserverScope): Promise<Observation 
         await scope.progress.step(`Watch region ${regionB} for background work`, (note) =>
           waitUntil(watchIdleStandby, idleWatchMs, scope.signal, note, pollMs),
         )
-      return read()
+      return {}
     },
   }
 }

@@ -16,7 +16,7 @@ import { describeInterruption, type Outcome, type Stage } from './stage.ts'
 
 /** Lead times that let every client receive the start and end times before they occur. */
 const beginsInNs = 300_000_000n
-const endsInNs = 500_000_000n
+const endsInNs = 300_000_000n
 
 /** The observations of the writes. They begin between the marker keys and the load, and can interrupt the drill. */
 interface WriteMonitors {
