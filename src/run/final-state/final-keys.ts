@@ -15,6 +15,7 @@ import { listServices } from '#world/registry.ts'
 import { keyPrefixOf } from '#util/keys.ts'
 import { haveAllMembersExited } from './recovery-wait.ts'
 
+/** The shortest time between the starts of two rounds. */
 const intervalMs = 1000
 const batchSize = 500
 const call = { method: 'POST', path: '/final-read', reply: finalReadReply, timeoutMs: 60_000 } as const
@@ -142,6 +143,7 @@ async function readUntilStable(
   let stable: readonly Reading[] = []
   let errors: readonly string[] = []
   await context.progress.step('Final reads', async (note) => {
+    let beganMs = performance.now()
     let latest = await readAll()
     const isAlone = world.topology.regions.length === 1 && members.length === 1 && !world.topology.hasNoContainers
     if (isAlone && members[0]!.role === 'primary' && hasAckedWrites(latest[0], context)) {
@@ -149,7 +151,8 @@ async function readUntilStable(
       if (!differ(stable) && stable.every(({ diverged }) => diverged.length === 0)) return
     }
     const poll = async (): Promise<readonly string[]> => {
-      await world.sleep(intervalMs)
+      await world.sleep(Math.max(0, beganMs + intervalMs - performance.now()))
+      beganMs = performance.now()
       const previous = latest
       latest = await readAll()
       throwIfInterrupted(context.signal)

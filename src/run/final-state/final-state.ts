@@ -19,7 +19,7 @@ import { readFinalDeliveries } from './final-deliveries.ts'
 import { readFinalTables } from './final-tables.ts'
 import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
-import { monitorExitedMembers, monitorRivalPrimaries } from './recovery-wait.ts'
+import { monitorExitedMembers, monitorRivalPrimaries, timeSpentOnResyncMs } from './recovery-wait.ts'
 import { isStranded } from './stranded.ts'
 import { readKeysBack } from './final-keys.ts'
 
@@ -150,8 +150,9 @@ async function awaitFreshWorld(
     return [...problems.dead, ...state, ...left]
   }
   const isHealed = steps.faults.every(({ healedNs, outside }) => outside || healedNs !== null)
-  const withinMs =
-    isHealed && !isStranded({ collector, steps }) ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
+  const limitMs = waitLimitMs(topology, 'resynced', recoveryTimeoutMs)
+  const mayRecover = isHealed && !isStranded({ collector, steps })
+  const withinMs = mayRecover ? limitMs - timeSpentOnResyncMs(runbook, steps) : 0
   const hasRivals = monitorRivalPrimaries(world, dataSet)
   const haveExited = monitorExitedMembers(world, dataSet)
   // An app whose workload still fails has already been restarted and waited for, so a further wait is useless.

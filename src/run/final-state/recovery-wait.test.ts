@@ -5,7 +5,7 @@ import { parseFault } from '#chaos/fault-schema.ts'
 import { dataSetsOf } from '#extensions/registry.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { plainStack, plainTopology as topology } from '#test/fixtures/plain-stack.ts'
-import { monitorExitedMembers, monitorRivalPrimaries } from './recovery-wait.ts'
+import { monitorExitedMembers, monitorRivalPrimaries, timeSpentOnResyncMs } from './recovery-wait.ts'
 
 void test('a wait is hopeless once two primaries have persisted without a fault', async ({ mock }) => {
   const world = createFakeWorld(topology)
@@ -41,4 +41,16 @@ void test('a wait is hopeless once every member has exited for 10 s', async ({ m
   assert.equal(await isHopelessAfter(9000, 'exited', 'exited'), false)
   assert.equal(await isHopelessAfter(10_000, 'exited', 'exited'), true)
   assert.equal(await isHopelessAfter(60_000, 'exited', 'restarting'), false)
+})
+
+void test('a wait for the replicas that has timed out is not repeated, unless something has changed since', () => {
+  const runbook = { method: [{ heal: 'outage' }, { 'wait-for': { event: 'resynced' } }], rollback: [] } as never
+  const spentMs = (failed: string | null, healedNs: bigint) => {
+    const wait = { at: 'method[1]', kind: 'wait-for', action: null, failed, fromNs: '2000000000', toNs: '182000000000' }
+    const faults = { isolating: [{ areas: [], background: false, endNs: healedNs }] }
+    return timeSpentOnResyncMs(runbook, { changes: { faults, steps: [wait], disturbedNs: 0n } as never })
+  }
+  assert.equal(spentMs('timed out', 1_000_000_000n), 180_000)
+  assert.equal(spentMs('timed out', 183_000_000_000n), 0)
+  assert.equal(spentMs(null, 1_000_000_000n), 0)
 })

@@ -1,9 +1,13 @@
 // Ends the wait for a healthy stack early if nothing demotes a second primary, or if every member has exited.
 import { dataSetsOf, describeStack, readRoles, waitLimitMs } from '#extensions/registry.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import { allLeaves } from '#schema/runbook/runbook-steps.ts'
 import type { DataSet } from '#schema/topology/data-set.ts'
 import { includesTarget } from '#schema/topology/service.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { type Changes, lastChangeNs } from '../steps/changes.ts'
 import { readPrimaries } from '../steps/primaries.ts'
 
 /** How long two primaries may coexist. Redis Sentinel needs 10 to 20 s to demote a primary that returns. */
@@ -50,6 +54,14 @@ export async function haveAllMembersExited(world: RunningWorld, dataSet: DataSet
 /** Returns a function to poll: whether every member has exited, and nothing has started one again. */
 export function monitorExitedMembers(world: RunningWorld, dataSet: DataSet) {
   return lastsFor(restartMs, () => haveAllMembersExited(world, dataSet))
+}
+
+/** How long a step has already waited in vain for `resynced`, unless a fault, heal or command has followed it. */
+export function timeSpentOnResyncMs(runbook: Runbook, { changes }: Readonly<{ changes: Changes }>): number {
+  const waits = allLeaves(runbook).flatMap(({ at, step }) => (step['wait-for']?.event === 'resynced' ? at : []))
+  const wait = changes.steps.findLast(({ at, failed }) => failed !== null && waits.includes(at))
+  if (wait === undefined || BigInt(wait.fromNs) < (lastChangeNs(changes) ?? 0n)) return 0
+  return sinceMs(BigInt(wait.fromNs), wait.toNs)
 }
 
 /**
