@@ -28,7 +28,6 @@ import { changesIn, type Proof, proofOf, type StoredData, textsToFind } from './
 import { type FailedStep, replaySetup } from './replay-setup.ts'
 import { looksRandom } from './values.ts'
 
-type ProofOptions = Readonly<{ hasRejectedChange: boolean; hasWorkers: boolean }>
 type Table = TrialReply['tables'][number]
 
 export interface DeriveOptions {
@@ -72,7 +71,7 @@ class Derivation {
   /** The changes that the replay lacks. */
   readonly #omitted = new Set<Exchange>()
   readonly #droppedReads = new Set<Exchange>()
-  /** The data at the start, after the first write, and after the last trial of a draft. */
+  /** The data at the start, after the first write, and after the last trial if one has tried a rejected change. */
   readonly #data: StoredData[] = []
   #project: Project
   #failedSteps: readonly FailedStep[] = []
@@ -100,11 +99,11 @@ class Derivation {
     const { tables: remaining } = await this.#try(shortest)
     const direct = tables.direct.filter((table) => remaining.some((other) => isSameTable(table, other)))
     const hasRejectedChange = this.#omitted.size > omittedFromSetup
-    await this.#listData()
+    if (hasRejectedChange) await this.#listData()
     const final = await this.#addPages(shortest)
     const draft = this.#draft(final)
     this.#nameUnusedChanges(changes, final, draft)
-    const proof = await this.#prove(draft, { hasRejectedChange, hasWorkers: workers.length > 0 })
+    const proof = await this.#prove(draft, { hasWorkers: workers.length > 0 })
     return { draft, tables: { ...tables, direct }, reached, dropped: this.#dropped, proof }
   }
 
@@ -117,15 +116,15 @@ class Derivation {
    * The first login or page may create a row once, so the trials count as a part of the replay. The later ones do not if
    * one of them has tried a change that the workload lacks.
    */
-  async #prove(draft: Draft, { hasRejectedChange, hasWorkers }: ProofOptions): Promise<Proof | undefined> {
+  async #prove(draft: Draft, { hasWorkers }: Readonly<{ hasWorkers: boolean }>): Promise<Proof | undefined> {
     const { recording, replayer, note } = this.#options
-    const [atStart, afterFirstWrite, afterTrials] = this.#data
+    const [atStart, afterFirstWrite, afterTrials = afterFirstWrite] = this.#data
     if (recording.stored === undefined || !atStart || !afterFirstWrite || !afterTrials) return undefined
     note('comparing the data with that of the visit')
     await replayer.trial(draft)
     if (hasWorkers) await replayer.pause(lateMs.withWorker)
     const atEnd = await replayer.listData(textsToFind(recording))
-    const replayed = changesIn([atStart, afterFirstWrite], [hasRejectedChange ? afterTrials : afterFirstWrite, atEnd])
+    const replayed = changesIn([atStart, afterFirstWrite], [afterTrials, atEnd])
     return proofOf(recording, replayed, { ofWrite: draft.ofWrite, omitted: [...this.#omitted] })
   }
 
