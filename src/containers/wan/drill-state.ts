@@ -2,7 +2,7 @@
 import { renameSync, writeFileSync } from 'node:fs'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { stateChanges, stateEntries } from '#schema/world/wan.ts'
+import { stateEntries } from '#schema/world/wan.ts'
 import { expectShape } from '#util/malformed.ts'
 import { readJson } from './durable.ts'
 
@@ -19,7 +19,7 @@ export function addStateRoutes(server: FastifyInstance, file: string): void {
   server.get('/state/:group', ({ params }) => groups.get(expectShape(byGroup, params).group) ?? {})
   server.post('/state/:group', ({ params, body }) => {
     const { group } = expectShape(byGroup, params)
-    const entries = Object.entries({ ...groups.get(group), ...expectShape(stateChanges, body) })
+    const entries = Object.entries({ ...groups.get(group), ...expectShape(stateEntries, body) })
     groups.set(group, Object.fromEntries(entries.filter(([, value]) => value !== null)))
     save()
     return {}

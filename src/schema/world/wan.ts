@@ -176,8 +176,9 @@ export function effectiveLinkSetting(
   )
 }
 
-/** GET /state/GROUP. A reset of the world deletes every group. */
+/**
+ * GET /state/GROUP. A POST replaces the given entries, and deletes those whose value is null. A reset of the world
+ * deletes every group.
+ */
 export const stateEntries = z.record(z.string(), z.unknown())
 export type StateEntries = z.infer<typeof stateEntries>
-/** POST /state/GROUP replaces these entries, and deletes those whose value is null. */
-export const stateChanges = stateEntries
