@@ -9,6 +9,8 @@ import { formatMessage, messageScreen, paint, screenOf } from './terminal.ts'
 export type ProgressCallback = (text: string) => void
 
 export interface StepOptions {
+  /** The name under which its time is counted, if not its title. */
+  readonly phase?: string
   readonly redact?: (text: string) => string
   /** Polled for the live line. It receives the step's title and its latest note, and returns the parts of the line. */
   readonly describe?: ((title: string, note: string) => readonly string[]) | undefined
@@ -120,7 +122,7 @@ export async function showStep<Result>(
   const { redact = (text) => text } = options
   const step: RunningStep = { ...options, title, note: '', startedMs: performance.now() }
   running.add(step)
-  using _phase = phaseClock.begin(title)
+  using _phase = phaseClock.begin(options.phase ?? title)
   if (isVerbose && !canRedraw()) printProgress(toLogEntry(`❯ ${title}`))
   timer ??= repeat({ everyMs: refreshMs, unref: true, immediate: canRedraw() }, refresh)
   try {

@@ -10,7 +10,7 @@ import { followProgress } from '../docker/docker-client.ts'
 import { dockerFolder } from '../docker/docker-endpoint.ts'
 import type { Engine } from '../docker/docker-engine.ts'
 import { type FileLockOwner, waitForLock } from '../host/process-lock.ts'
-import { type ProgressCallback, printNotice, showStep } from '../host/progress.ts'
+import { type ProgressCallback, phaseClock, printNotice, showStep } from '../host/progress.ts'
 import { ensureArtifact } from './artifacts.ts'
 import { checkArchitecture, ensureBaseImage, imageId } from './base.ts'
 import { findBuildProxies } from './build-proxies.ts'
@@ -75,6 +75,9 @@ export function publishedTag(): string {
   return `source-${sourceTag([], [...dockerfiles.values(), ...locks].toSorted())}`
 }
 
+/** The images wait for each other and for other processes, so they share one phase. */
+const phase = "Prepare firedrill's images"
+
 export interface BuiltImages {
   /** Hash of the sources, used as a common tag for all images. */
   readonly tag: string
@@ -97,6 +100,7 @@ export async function buildImages(
   const onWait = (owner: FileLockOwner): void => {
     printNotice(`waiting for process ${owner.pid} to finish building images`)
   }
+  using _phase = phaseClock.begin(phase)
   await using _lock = await waitForLock(join(machineFolder(), 'build.lock'), 'build images', onWait, signal)
   try {
     return await new ImageBuild(engine, config, signal, options).run(requiredImages(names))
@@ -133,7 +137,8 @@ class ImageBuild {
     const results = await Promise.all(
       names.map(async (name) => {
         const announce = (text: string): void => printNotice(`image ${name}: ${text}`)
-        return { name, ...(await showStep(`Prepare image ${name}`, (note) => this.image(name, note, announce))) }
+        const prepare = (note: ProgressCallback) => this.image(name, note, announce)
+        return { name, ...(await showStep(`Prepare image ${name}`, prepare, { phase })) }
       }),
     )
     for (const [origin, images] of Map.groupBy(results, (image) => image.origin))
