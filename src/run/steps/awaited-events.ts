@@ -62,8 +62,6 @@ export class AwaitedEvents {
   #onsetNs = 0n
   /** When a wait last found a new primary. */
   #failedOverNs = 0n
-  /** When the latest operator command was complete. */
-  #movedNs = -1n
   #lastPrimaries: readonly string[] = []
 
   constructor(world: RunningWorld, collector: Collector, counted: CountedAreas, judge: LiveJudge) {
@@ -100,10 +98,6 @@ export class AwaitedEvents {
     // A manual step must not shorten the wait for a command.
     if (this.#request?.untilMs === Infinity && withinMs < Infinity) return
     this.#request = fromNs === null ? null : { fromNs, untilMs: performance.now() + withinMs }
-  }
-
-  async noteMove(): Promise<void> {
-    this.#movedNs = (await this.#collector.clock.now()).atNs
   }
 
   /** @param check receives `disturbedNs`, or the time at which the effect was noticed if that is later */
@@ -200,10 +194,9 @@ export class AwaitedEvents {
     const { objectives, load } = this.#collector.loads[0].runbook
     const limitMs = appRecoveryLimitMs(objectives)
     // Hold for a minimum time, because the outage may not have begun yet. That is unnecessary once the target is back,
-    // or a new primary has taken over, except that an app which stays may use a broken connection much later.
+    // or a new primary has taken over, except that an app may use a broken connection long after a failover.
     const hasFailedOver = this.#failedOverNs > before.atNs && loadTargetOf(this.#world.topology) !== 'app'
-    const hasNewApp = this.#world.topology.replacesConnections === true && this.#movedNs >= disturbedNs
-    const minMs = hasFailedOver || hasNewApp || backNs !== undefined ? 0 : Math.min(withinMs, limitMs)
+    const minMs = hasFailedOver || backNs !== undefined ? 0 : Math.min(withinMs, limitMs)
     // Once the target is back, hold beyond the app's recovery limit, or the drill could not show that the app missed
     // it.
     const maxMs = Math.max(withinMs, backNs === undefined ? 0 : limitMs + load.timeout + 2 * policy.windowMs)

@@ -483,7 +483,6 @@ export class StepRunner {
   async #runCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
     await this.#beforeDisturbance(branch, false)
     await this.#sendCommand(at, action, branch, note)
-    await this.#events.noteMove()
     branch.isUnsettled = false
   }
 
