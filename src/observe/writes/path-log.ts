@@ -21,6 +21,7 @@ export class PathLog {
   readonly #byKey: Record<string, PathLookup> = {}
   readonly #abandoned = new Set<string>()
   readonly #unreadable: PathLookups['unreadable'] = []
+  readonly #misses: NonNullable<PathLookups['misses']> = []
 
   constructor(path: ReadPath, items: Items, clock: WorldClock) {
     this.path = path
@@ -32,7 +33,15 @@ export class PathLog {
   get evidence(): PathLookups {
     const { name, withinMs } = this.path
     const { healthyLagMs, failure } = this
-    return { name, withinMs, healthyLagMs, byKey: this.#byKey, unreadable: this.#unreadable, failure }
+    return {
+      name,
+      withinMs,
+      healthyLagMs,
+      byKey: this.#byKey,
+      unreadable: this.#unreadable,
+      misses: this.#misses,
+      failure,
+    }
   }
 
   lookupOf(version: ItemVersion): PathLookup | undefined {
@@ -91,6 +100,7 @@ export class PathLog {
       return
     }
     this.problem = null
+    if (results.some((result) => result === 'absent' || result === 'failing')) this.#misses.push({ fromNs, toNs })
     for (const version of versions) {
       const own = results.filter((_result, index) => reads[index] === version)
       const { absentNs = null, foundNs = null } = this.lookupOf(version) ?? {}

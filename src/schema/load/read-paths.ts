@@ -65,6 +65,8 @@ const pathLookups = readPath.pick({ name: true, withinMs: true }).extend({
   /** By key, or by the text of an update. A version can be absent again after it has been found. */
   byKey: z.record(z.string(), pathLookup),
   unreadable: unreadablePeriods,
+  /** The lookups that did not find one of their items, about which the app may have logged an error. */
+  misses: z.array(z.object({ fromNs: nanoseconds, toNs: nanoseconds })).optional(),
   /** Set if the path still did not work when a wait for it ended, at the end or before a planned move. */
   failure: pathFailure.extend({ atNs: nanoseconds }).optional(),
 })

@@ -90,11 +90,27 @@ function findMissingLine(takeover: Takeover): string | undefined {
   return line && `${original.name} kept logging ${quoteOutput(messageOfLine(line.text))}, but ${standby.name} does not`
 }
 
+/** The times of firedrill's own requests for items that were missing. */
+function requestsForMissingItems({ evidence, operations, originNs }: DrillRecord): readonly Span[] {
+  const paths = evidence.paths?.paths ?? []
+  const reads = operations.flatMap(({ kind, key, sentNs, doneNs }) => {
+    const isMissing = kind === 'read' && paths.some(({ byKey }) => byKey[key]?.count === 0)
+    return isMissing && sentNs !== null ? { fromNs: sentNs, toNs: doneNs } : []
+  })
+  return [...reads, ...paths.flatMap(({ misses = [] }) => misses)].map(({ fromNs, toNs }) => ({
+    fromMs: sinceMs(originNs, fromNs) - policy.logClockErrorMs,
+    toMs: sinceMs(originNs, toNs) + policy.logClockErrorMs,
+  }))
+}
+
 function findNewLine({ record, original, standby, disturbedMs, served }: Takeover): string | undefined {
   const { accept = nothingAccepted } = record.runbook.topology
   const inOriginal = searchIn([original])
+  const requests = requestsForMissingItems(record)
   const recurring = kindsOf(templatesOf(standby)).filter((kind) => {
     const timesMs = kind.bursts.map(([atMs]) => atMs).filter((atMs) => isWithin(atMs, served))
+    // The RPO accounts for lost writes, so a line that only a request for one of them causes is no further symptom.
+    if (timesMs.every((atMs) => requests.some((request) => isWithin(atMs, request)))) return false
     const isRecurring = countRounds(timesMs) >= policy.minRounds && served.toMs - timesMs.at(-1)! < silenceMs(timesMs)
     return isRecurring && !isAccepted(kind, accept) && inOriginal(kind).every(([atMs]) => atMs >= disturbedMs)
   })
