@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { DiskSpaceMonitor } from './disk-space.ts'
 
 const mebibyte = 2 ** 20
 
 void test('a disk is reported as full while it has no space for a WAL segment', async (context: TestContext) => {
-  context.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(context.mock, { apis: ['setTimeout'] })
   const free = [100 * mebibyte, 3 * mebibyte, mebibyte, null, 0, 100 * mebibyte]
   const changes: boolean[] = []
   const monitor = new DiskSpaceMonitor(
@@ -26,7 +27,7 @@ void test('a disk is reported as full while it has no space for a WAL segment', 
 })
 
 void test('a disk is reported as stalled while a write has been pending for over five seconds', async (context) => {
-  context.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(context.mock, { apis: ['setTimeout'] })
   const monitor = new DiskSpaceMonitor('/no/such/volume', 1, () => {})
   monitor.start()
   // The write cannot complete while this runs synchronously.

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { QueryResponse } from '#services/shared/clients/postgres.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { Probe, type Sample } from './probe.ts'
 
 void test('a probe that misses its deadline is reported, and keeps its session', async (context) => {
-  context.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(context.mock, { apis: ['setTimeout'] })
   const sample: Sample = { standby: false, lsn: '0/1', streaming: false, followers: [] }
   const delaysMs = [900, 10]
   const query = (_text: string, _values?: readonly unknown[], timeoutMs?: number): Promise<QueryResponse> =>

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { b } from '#test/fixtures/layouts.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { encodeQuery } from './core/replication-framing.ts'
 import { ReplicationLink } from './replication-link.ts'
 import { replicationStartup } from './settings.ts'
@@ -265,7 +266,7 @@ void test('a cut closes both sides immediately and rejects new connections', asy
 })
 
 void test('a pre-opened connection is used for its source, or closed if it stays unused', async (test) => {
-  test.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(test.mock, { apis: ['setTimeout'] })
   await using rig = await Rig.open()
   const [walsender] = await rig.accepts(() => rig.link.openAhead([b]))
   rig.link.setSource(source, null)
@@ -328,7 +329,7 @@ void test('a walreceiver with a mispredicted startup packet is disconnected', as
 })
 
 void test('a prepared connection is closed by a cut or a timeout', async (test) => {
-  test.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(test.mock, { apis: ['setTimeout'] })
   await using rig = await Rig.open()
   const [first] = await rig.accepts(() => rig.link.prepare(source))
   rig.link.cut()

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { statusUpdate } from './core/wal-replies.ts'
 import { StatusCoalescer } from './status-coalescer.ts'
 
 /** A stream that is past its beginning, at flush position 1. */
 function steadyStream({ mock }: TestContext): { coalescer: StatusCoalescer; sent: Uint8Array[] } {
-  mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(mock, { apis: ['setTimeout'] })
   const sent: Uint8Array[] = []
   const coalescer = new StatusCoalescer((message) => void sent.push(message))
   for (let count = 0; count < 20; count += 1) coalescer.push(statusUpdate(1n))

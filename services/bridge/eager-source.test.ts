@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import type { KafkaSession } from '#services/shared/clients/kafka.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { eagerSource } from './eager-source.ts'
 
 /** Has one record at every offset below 10. */
@@ -21,7 +22,7 @@ function fakeSession() {
 }
 
 void test('dials again while earlier attempts hang or fail, and closes a late connection', async (t) => {
-  t.mock.timers.enable({ apis: ['setInterval'] })
+  mockTimers(t.mock, { apis: ['setInterval'] })
   const attempts: PromiseWithResolvers<KafkaSession>[] = []
   const opening = eagerSource(() => attempts[attempts.push(Promise.withResolvers()) - 1]!.promise, [0])('kafka:9092')
   t.mock.timers.tick(300)

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { ConcurrencyLimiter } from './concurrency-limiter.ts'
 import { writeLimits } from './region-app.ts'
 
@@ -62,7 +63,7 @@ test('writes up to the recent peak are admitted immediately', async () => {
 })
 
 test("a switchover's backlog opens few connections while it waits 0.5 s for the first commit", async (t) => {
-  t.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(t.mock, { apis: ['setTimeout'] })
   const limiter = new ConcurrencyLimiter(writeLimits)
   const refusals = Promise.all(Array.from({ length: 50 }, () => limiter.enter(1000)))
   for (let ms = 0; ms < 500; ms += 1) t.mock.timers.tick(1)

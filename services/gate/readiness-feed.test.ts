@@ -4,12 +4,13 @@ import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
 import { type GateReadiness, parseReadiness } from '#schema/steering/readiness.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { ReadinessFeed } from './readiness-feed.ts'
 
 void test('a subscriber gets the state at once, at each change, and otherwise only at its heartbeat', async ({
   mock,
 }) => {
-  mock.timers.enable({ apis: ['setInterval'] })
+  mockTimers(mock, { apis: ['setInterval'] })
   const state = new Map<string, GateReadiness>([
     ['orders', { writable: false, reads: 'fresh' }],
     ['stock', { writable: false, reads: 'none' }],

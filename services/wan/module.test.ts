@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { sitesOf } from '#schema/topology/layout.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { loadTestbedConfig } from '#util/config.ts'
 import { createLog } from '#util/log.ts'
 import { b } from '#test/fixtures/layouts.ts'
@@ -45,7 +46,7 @@ void test('the snapshot shows a device fault until its renewed lease expires', a
   const { send } = restartWan(context)
   const entry = { id: 'x', drill: 'd', kind: 'fence-break', target: 'wan', detail: {}, injectedNs: '0', expiresNs: '0' }
   await send('PUT', '/ledger/x', entry)
-  context.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(context.mock, { apis: ['setTimeout'] })
   await send('POST', '/fence/break', { id: 'x', mode: 'refuse', expiresInMs: 1000 })
   await send('POST', '/ledger/x/renew', { expiresInMs: 3000 })
   for (const expected of ['x', null]) {

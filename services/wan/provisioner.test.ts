@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { standardLayout } from '#schema/topology/layout.ts'
 import { regionsAtStandbySize } from '#services/shared/reference/provisioner.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { createLog } from '#util/log.ts'
 import { b, c } from '#test/fixtures/layouts.ts'
 import { Provisioner } from './provisioner.ts'
@@ -82,7 +83,7 @@ void test('without capacity it can still scale down; with a delay it accepts a r
 })
 
 void test('a new request ends the long poll without a timer', async (context) => {
-  context.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(context.mock, { apis: ['setTimeout'] })
   const { provisioner } = atRest(context)
   const next = provisioner.next()
   provisioner.submit('controller', upB)

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { repeat } from './repeat.ts'
 import { pause } from './wait.ts'
 
@@ -13,7 +14,7 @@ const cases = [
 
 for (const [title, options, takesMs, expected] of cases)
   void test(title, async ({ mock }) => {
-    mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'] })
+    mockTimers(mock, { apis: ['setTimeout', 'setInterval', 'Date'] })
     const startsMs: number[] = []
     using _calls = repeat({ everyMs: 1000, ...options }, async () => {
       startsMs.push(Date.now())
@@ -28,7 +29,7 @@ for (const [title, options, takesMs, expected] of cases)
   })
 
 void test('stopping drops an overdue call, and ends after the running one', async ({ mock }) => {
-  mock.timers.enable({ apis: ['setTimeout', 'setInterval'] })
+  mockTimers(mock, { apis: ['setTimeout', 'setInterval'] })
   const stopping = new AbortController()
   const work = mock.fn(() => pause(2000))
   const { ended } = repeat({ everyMs: 1000, immediate: true, signal: stopping.signal }, work)

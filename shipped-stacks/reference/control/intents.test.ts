@@ -4,6 +4,7 @@ import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { fakeControllerStatus } from '#test/fixtures/fake-view.ts'
 import { createIntentStore } from '#test/fixtures/intent-store.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { type IntentStore, readIntents, withIntent } from './intents.ts'
 import { formatPendingOperation, readPendingOperations } from './pending-operations.ts'
 import { overrideGateway } from '#test/fixtures/override-gateway.ts'
@@ -11,7 +12,7 @@ import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 const request = { to: b, wasStandby: true }
 
 void test('an intent lasts while its command renews it, and ends with the command', async (context) => {
-  context.mock.timers.enable({ apis: ['setInterval'] })
+  mockTimers(context.mock, { apis: ['setInterval'] })
   using store = createIntentStore()
   const wan = context.mock.method(store, 'wan')
   await withIntent(store, request, async () => {
@@ -25,7 +26,7 @@ void test('an intent lasts while its command renews it, and ends with the comman
 })
 
 void test('a suspended command loses its intent to the watchdog', async (context) => {
-  context.mock.timers.enable({ apis: ['setInterval'] })
+  mockTimers(context.mock, { apis: ['setInterval'] })
   using store = createIntentStore()
   await withIntent(store, request, async () => {
     const polling = readIntents(store, 600_000)

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { agentStatus } from '#schema/steering/agent.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { loadSteeringConfig } from '#util/config.ts'
 import { a, b, na } from '#test/fixtures/layouts.ts'
 import { steeringVariables } from '#test/rigs/steering-rig.ts'
@@ -32,7 +33,7 @@ test('an agent keeps the newest overrides across a restart', async (t) => {
 test('each injected failure expires unless it is renewed, and a late renewal does not revive it', async (t) => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'agent-'))
   const call = await start(t, folder.path)
-  t.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(t.mock, { apis: ['setTimeout'] })
   await call('PUT', '/failures/blind', { expiresInMs: 1000 })
   await call('PUT', '/failures/empty', { expiresInMs: 1000 })
   await call('POST', '/failures/empty/renew', { expiresInMs: 2000 })

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { sitesOf, standardLayout } from '#schema/topology/layout.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { createLog } from '#util/log.ts'
 import { FenceDevice } from '#services/wan/fence-device.ts'
 import { Ledger } from './ledger.ts'
@@ -59,7 +60,7 @@ void test('the history lists the most recently removed entries with their remova
 })
 
 void test('a fence device fault is renewed only by its own ID, and its end is recorded', (context) => {
-  context.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(context.mock, { apis: ['setTimeout'] })
   const log = createLog('wan', 'silent', {})
   const links = new Links(standardLayout, new SharedTable(createSharedMemory(sitesOf(standardLayout))), log)
   const device = new FenceDevice(standardLayout, join(folder(context), 'fence.json'), links, log)

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sitesOf, standardLayout } from '#schema/topology/layout.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { createLog } from '#util/log.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { addLayers, renewLayers } from './layers.ts'
@@ -116,7 +117,7 @@ void test('healing one of two overlapping cuts leaves the other active', () => {
 
 void test('a transition is not missed if the timer fires just before it', (context) => {
   let nowMs = 0
-  context.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(context.mock, { apis: ['setTimeout'] })
   // Each reading of the clock takes 1 ms.
   context.mock.method(process.hrtime, 'bigint', () => BigInt(nowMs++) * 1_000_000n)
   for (const earlyMs of [1, 2, 3, 4]) {

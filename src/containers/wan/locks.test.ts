@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { healedReply, leaseDurationS, leasesReply, type LockName, type LockOwner } from '#schema/world/locks.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import { DockerGateway } from '#world/docker/docker-gateway.ts'
 import { createLockOwner } from '#world/locks/lock-owner.ts'
@@ -26,7 +27,7 @@ async function listen(file: string) {
 
 /** Leases age only through `age`. */
 async function startWan(context: TestContext) {
-  context.mock.timers.enable({ apis: ['setInterval'] })
+  mockTimers(context.mock, { apis: ['setInterval'] })
   const folder = mkdtempSync(join(tmpdir(), 'firedrill-locks-'))
   const file = join(folder, 'locks.json')
   const wan = {

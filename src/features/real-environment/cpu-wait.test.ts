@@ -1,10 +1,11 @@
 // The recorder of run-queue delay, with a fake schedstat file.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { CpuWaitRecorder } from './cpu-wait.ts'
 
 void test('reports the growth of the second field, and each interval once', (context) => {
-  context.mock.timers.enable({ apis: ['setInterval'] })
+  mockTimers(context.mock, { apis: ['setInterval'] })
   const totalsMs = [5000, 5030, 5230, 5237]
   const recorder = new CpuWaitRecorder(() => `11 ${totalsMs.shift()}000000 33\n`)
   assert.deepEqual(recorder.since(0n), [])
@@ -18,7 +19,7 @@ void test('reports the growth of the second field, and each interval once', (con
 })
 
 void test('stops a minute after the last request, and does not report the pause', (context) => {
-  context.mock.timers.enable({ apis: ['setInterval'] })
+  mockTimers(context.mock, { apis: ['setInterval'] })
   const read = context.mock.fn(() => '1 1 1\n')
   const recorder = new CpuWaitRecorder(read)
   recorder.since(0n)

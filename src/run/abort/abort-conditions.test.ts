@@ -4,6 +4,7 @@ import { abortConditions } from '#schema/runbook/runbook-conditions.ts'
 import type { ClientOperation } from '#judge/measure/history/operations.ts'
 import { ns, toOperation, write } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { findAbortTrigger } from './abort-conditions.ts'
 import { AbortMonitor } from './abort-monitor.ts'
 
@@ -150,7 +151,7 @@ void test('the check is unknown after a gap in polling or in client data', async
 })
 
 void test('aborts when all clients stay silent, even without conditions; a response resets the count', async (context) => {
-  context.mock.timers.enable({ apis: ['setTimeout', 'setInterval'] })
+  mockTimers(context.mock, { apis: ['setTimeout', 'setInterval'] })
   let polls = 0
   const abortMonitor = new AbortMonitor({
     conditions: undefined,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { policy } from '#judge/policy.ts'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { redactor } from '#util/secrets.ts'
 import type { FaultSpec } from '#schema/faults/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
@@ -57,7 +58,7 @@ async function settle(): Promise<void> {
 
 /** Counts one fault's renewals while other faults are injected every five seconds. */
 async function renewalsWithin(context: TestContext, fields: object, seconds: number): Promise<number> {
-  context.mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(context.mock, { apis: ['setTimeout'] })
   const rig = await injected(fields)
   for (let second = 1; second <= seconds; second += 1) {
     if (second % 5 === 0)

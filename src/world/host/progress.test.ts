@@ -3,6 +3,7 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { runProcess } from '#util/child-process.ts'
 import { enterScope, listSteps, showStep } from './progress.ts'
 import { formatMessage } from './terminal.ts'
@@ -11,7 +12,7 @@ import { formatMessage } from './terminal.ts'
 function captureLog(context: TestContext) {
   const written: string[] = []
   let nowMs = 1e9
-  context.mock.timers.enable({ apis: ['setInterval'] })
+  mockTimers(context.mock, { apis: ['setInterval'] })
   context.mock.method(performance, 'now', () => nowMs)
   context.mock.method(process.stderr, 'write', (text: string) => written.push(text) > 0)
   function pass(seconds: number): void {

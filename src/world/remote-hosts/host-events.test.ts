@@ -3,13 +3,14 @@ import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import Dockerode from 'dockerode'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { worldWithRemoteClock } from '#test/fixtures/remote-clock.ts'
 import { followHostEvents } from './host-events.ts'
 
 void test('a stream closes when a wall clock is set, and omits a host whose estimate is stale', async ({ mock }) => {
   // This context needs no configuration.
   const { world, state } = worldWithRemoteClock(() => null, 'default')
-  mock.timers.enable({ apis: ['setInterval'] })
+  mockTimers(mock, { apis: ['setInterval'] })
   mock.method(Dockerode.prototype, 'ping', async () => 'OK')
   const requested: (number | undefined)[] = []
   mock.method(Dockerode.prototype, 'getEvents', async ({ since }: { since?: number }) => {

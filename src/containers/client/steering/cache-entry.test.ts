@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import { mockTimers } from '#test/fixtures/mock-timers.ts'
 import { CacheEntry } from './cache-entry.ts'
 
 void test('an aged entry expires early once, and is then renewed every TTL until the plan ends', async ({ mock }) => {
-  mock.timers.enable({ apis: ['setTimeout'] })
+  mockTimers(mock, { apis: ['setTimeout'] })
   mock.method(process.hrtime, 'bigint', () => 0n)
   const lookUp = mock.fn(async () => ({ addresses: [], ttlMs: 4000 }))
   const plan = new AbortController()
