@@ -58,6 +58,18 @@ networks: { default: { external: true, name: production } }`,
   assert.doesNotMatch(JSON.stringify(networks), /production|external/)
 })
 
+test('Compose does not wait for the end of a job that firedrill starts after a health check', async (context) => {
+  const { services } = await derive(
+    context,
+    `    depends_on: { names: { condition: service_completed_successfully } }
+  names: { image: postgres, depends_on: { db1: { condition: service_healthy } } }`,
+    threeRegions.replace('[db3]', '[db3, names]'),
+  )
+  assert.partialDeepStrictEqual(services['db3-south']!['depends_on'], {
+    names: { condition: 'service_started' },
+  })
+})
+
 test("no mount can write to the user's files or volumes", async (context) => {
   const data = writeProject(context, { config: '' })
   mkdirSync(join(data, 'shared/part'), { recursive: true })

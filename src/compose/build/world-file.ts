@@ -27,6 +27,7 @@ import type { Definition } from '../load/definition.ts'
 import { type Host, listExtraHosts, pinAmbiguousNames, searchDomainsOf } from './host-names.ts'
 import { internetAccessOf, labelsOfCopy } from '../load/permissions.ts'
 import type { Image, Images } from './images.ts'
+import { isLateJob } from '../start/dependents.ts'
 import { findHeldServices } from '../start/start-order.ts'
 import { originsOf } from '../load/steering.ts'
 import {
@@ -398,7 +399,10 @@ class WorldFile {
     // Compose 1.29 would still wait for a job that has not started.
     const isStartedLater = instance.isDormant === true || findHeldServices(definition).includes(instance)
     const dependencies = Object.entries({ ...linked, ...settings.depends_on }).flatMap(([name, condition]) =>
-      keysOf(name).map((key) => [key, isStartedLater ? { condition: 'service_started' } : condition]),
+      keysOf(name).map((key) => [
+        key,
+        isStartedLater || isLateJob(definition, name) ? { condition: 'service_started' } : condition,
+      ]),
     )
     const namespaces = Object.entries(filterKeys(settings, (key) => ['pid', 'ipc'].includes(key))).map(
       ([key, mode]) => [key, String(mode).replace(/(?<=^service:).+/, (name) => keysOf(name)[0] ?? name)],

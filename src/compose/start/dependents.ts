@@ -19,6 +19,11 @@ export function findHealthDependents(definition: Definition): readonly Instance[
   return definition.topology.instances.filter(({ source }) => awaitsHealth(source))
 }
 
+/** Whether this service is a job that firedrill starts, so that Compose must not wait for its end. */
+export function isLateJob(definition: Definition, name: string): boolean {
+  return findHealthDependents(definition).some(({ source, role }) => source === name && role === 'job')
+}
+
 /** Describes why a dependency can no longer meet its condition. */
 function findFailure(condition: string, { state, health, exitCode }: ContainerFacts): string | undefined {
   if (condition === 'service_started') return undefined
