@@ -8,6 +8,9 @@ import { test } from 'node:test'
 import { stringify } from 'yaml'
 import { nextStepHint } from '#cli/next-step.ts'
 import { loadDefinition } from '#compose/load/definition.ts'
+import { fitLoad } from '#plan/load/fit-load.ts'
+import { loadRunbook } from '#plan/runbook/validate.ts'
+import { loadTopology } from '#plan/topology/topology-file.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
 import { checkout, firedrill } from '#world/host/checkout.ts'
 
@@ -86,3 +89,12 @@ for (const [app, settings, expected] of [
     const hint = await inApp(settings, async () => nextStepHint((await loadDefinition('firedrill.yaml')).topology, 'w'))
     assert.equal(hint, `next: ${firedrill} ${expected} --world w`)
   })
+
+void test('the load is lowered for a slow app, although the case at rest measures nothing', async () => {
+  const topology = await loadTopology(join(checkout, 'examples/apps/attachments/topology.yaml'))
+  const { runbook } = await loadRunbook('region-loss', { topology, set: [], canApprove: false })
+  assert.partialDeepStrictEqual(fitLoad(runbook, { latencyMs: 50, capacity: 20 }).calibration, {
+    rate: 5,
+    finalRate: 5,
+  })
+})

@@ -84,9 +84,9 @@ export function isSameLoad(left: Runbook, right: Runbook): boolean {
 
 function canMeasureAt(runbook: Runbook, rate: number): boolean {
   const load = { ...runbook.load, rate }
+  const underLoad = runbooksToRun({ ...runbook, load }).filter((caseRunbook) => !caseRunbook.case?.isAtRest)
   return (
-    rate >= load.from.length &&
-    runbooksToRun({ ...runbook, load }).every((caseRunbook) => measurabilityProblems(caseRunbook, load).length === 0)
+    rate >= load.from.length && underLoad.every((caseRunbook) => measurabilityProblems(caseRunbook, load).length === 0)
   )
 }
 
