@@ -20,10 +20,10 @@ method:
   - wait-for: { event: steady }
 advice:
   background: >-
-    firedrill generates region b from your compose file. By default, it has a real replica of your database, and all
-    other volumes and stores start empty there. Region a loses power twice. At rest, firedrill runs the recovery plan,
-    and compares all data and the app's pages. Under load, it first waits for the assumed time to decide, measures the
-    outage, and fails back.
+    firedrill generates region b from your compose file. By default, it has a real replica of any SQL database, and
+    all other volumes and stores start empty there. Region a loses power twice. At rest, firedrill runs the recovery
+    plan, and compares all data and the app's pages. Under load, it first waits for the assumed time to decide,
+    measures the outage, and fails back.
   expected: >-
     The app starts in region b, and serves the pages that it served before. Replication is asynchronous, so the last
     writes can be lost within the `rpo`. The failback loses no acknowledged write.

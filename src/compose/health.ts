@@ -87,10 +87,10 @@ function containerProblem(isJob: boolean, facts: ContainerFacts | undefined): st
   return health === 'healthy' ? null : 'has not passed its health check'
 }
 
-/** Whether a manual failover has begun: the home region has lost its users, or its database is fenced. */
+/** Whether a manual failover has begun: the home region has lost its users, or its database is fenced. Without one, the app counts. */
 export async function hasLeftHome(world: ComposeWorld): Promise<boolean> {
-  const { home, laggingStores } = world.topology
-  const database = targetName({ service: laggingStores![0]!, site: home })
+  const { home, laggingStores, entryPoints } = world.topology
+  const database = targetName({ service: laggingStores![0] ?? entryPoints!.hosts[home]!, site: home })
   const [fenced, hasNoUsers] = await Promise.all([readFenced(world), isDrained(world, home)])
   return hasNoUsers || fenced.includes(database)
 }

@@ -43,7 +43,8 @@ async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
   const unchecked = await findUncheckedApps(world)
   const problems = await findHealthProblems(world, unchecked)
   // Without a built-in role probe, only a write shows that a member has rejoined.
-  const needsWrite = problems.length === 0 && (topology.roleProbe !== 'client' || unchecked.length > 0)
+  const needsWrite =
+    problems.length === 0 && !topology.lacksAccount && (topology.roleProbe !== 'client' || unchecked.length > 0)
   if (needsWrite && (await isStarting(world))) return ['the stack has not finished starting']
   const own = needsWrite ? (await verifyWorkload(world, { withSetup: false })).problems : problems
   return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))

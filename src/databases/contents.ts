@@ -1,5 +1,6 @@
 // The interface through which a database lists everything that a server has stored, for a manifest.
 import { randomUUID } from 'node:crypto'
+import type { ComparedTable } from '#schema/record/manifests.ts'
 import type { DatabaseUrl } from '#schema/topology/database-url.ts'
 
 /**
@@ -21,6 +22,8 @@ export interface ListedServer {
   readonly url: DatabaseUrl
   /** @throws EnvironmentError with the program's error output if it fails */
   readonly stream: (program: ServerProgram, onLine: OnLine) => Promise<void>
+  /** Forwards a port of 127.0.0.1 to the server during the work. */
+  readonly withPort: (work: (port: number) => Promise<void>) => Promise<void>
 }
 
 export interface StoredTable {
@@ -28,7 +31,7 @@ export interface StoredTable {
   readonly id: string
   /** The name by which `accept.tables` lists it. */
   readonly name: string
-  readonly unit: 'row' | 'key'
+  readonly unit: ComparedTable['unit']
   /** Set if a restore computes the rows again. They are then compared only with those of the same origin. */
   readonly origin?: string | undefined
 }
@@ -47,6 +50,8 @@ export interface Definition {
 }
 
 export interface Contents {
+  /** If set, the listing may omit all rows of a table but one. */
+  readonly needsOneRow?: boolean
   /** The rows or keys that follow belong to this table. It may be begun again, as for each of its partitions. */
   beginTable(table: StoredTable): void
   readonly addRow: OnLine
@@ -63,7 +68,10 @@ export interface Contents {
 }
 
 /** Returns the lines of an output that does not grow with the number of rows. */
-export async function readLines({ stream }: ListedServer, program: ServerProgram): Promise<readonly string[]> {
+export async function readLines(
+  { stream }: Pick<ListedServer, 'stream'>,
+  program: ServerProgram,
+): Promise<readonly string[]> {
   const lines: string[] = []
   await stream(program, (bytes, start, end) => lines.push(bytes.toString('utf8', start, end)))
   return lines

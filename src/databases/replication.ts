@@ -111,15 +111,13 @@ export interface ServerOptions {
 export interface Dumps {
   /** Verifies on the source that the URL's account could load a dump. @throws EnvironmentError */
   checkRights(source: ReplicaServer): Promise<void>
-  /** A script that writes a consistent dump of the app's data on `login.host`. Its last statement leaves a marker. */
+  /** A script that writes a consistent dump of the app's data on `login.host`. */
   script(login: Login, file: string): string
   /**
    * Waits for a new server, and loads a dump in place of the databases that the image has created. It fails at the
    * first SQL error.
    */
   restoration(login: Login, file: string): ServerCommand
-  /** Whether a dump was loaded to its end, by whichever command, since the server's data folder was empty. */
-  wasLoaded(server: ReplicaServer): Promise<boolean>
 }
 
 export interface Replication {

@@ -41,10 +41,12 @@ export function drillName(runbookName: string, now: Date): string {
 
 const drillFolderName = /^[\d-]+T[\d-]+Z-/
 
-/** The paths of the drills whose runbook may have this name, the latest first. */
-export async function listDrillFolders(drillsFolder: string, runbookName: string): Promise<readonly string[]> {
+/** The paths of the drills whose runbook may have this name, or of all drills. The latest is the first. */
+export async function listDrillFolders(drillsFolder: string, runbookName?: string): Promise<readonly string[]> {
   const names = existsSync(drillsFolder) ? await readdir(drillsFolder) : []
-  const own = names.filter((name) => name.includes(`Z-${slugOf(runbookName)}`))
+  const own = names.filter((name) =>
+    runbookName === undefined ? drillFolderName.test(name) : name.includes(`Z-${slugOf(runbookName)}`),
+  )
   return own
     .toSorted()
     .toReversed()

@@ -88,6 +88,7 @@ export function redactRunbook(runbook: Runbook, redact: Redact): Runbook {
     ...runbook,
     ...mapStrings({ parameters, 'abort-when': conditions }, redact),
     method: mapSteps(runbook.method, (step) => redactStep(step, redact)),
+    backup: runbook.backup?.map((step) => redactStep(step, redact)),
     failover: runbook.failover?.map((step) => redactStep(step, redact)),
     rollback: runbook.rollback.map((step) => redactStep(step, redact)),
   }

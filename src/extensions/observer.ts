@@ -33,7 +33,9 @@ export interface ObserverScope {
  */
 export interface Observer<Scope extends ObserverScope = ObserverScope> {
   /** Called before the load. Returns undefined if there is nothing to observe in this world. */
-  start(scope: Scope): Promise<Observation | undefined>
+  start(scope: Scope): Promise<Observation | readonly Observation[] | undefined>
+  /** Whether its start changes this world, so that the other observers must start after it. */
+  preparesWorld?(world: RunningWorld): boolean
 }
 
 /** The result of the part of a drill that is under load. */
@@ -45,6 +47,15 @@ export interface LoadOutcome {
 
 /** An observer's work in one drill. */
 export interface Observation {
+  /** Set if the world could not be prepared. The drill then ends before its load, with this reason. */
+  readonly obstacle?: string | undefined
+  /** Further variables for the scripts that a recovery plan runs on the host. */
+  readonly planVariables?: Readonly<Record<string, string>> | undefined
+  /**
+   * Makes the stack's own replicas, copies and backups receive everything that has been written so far.
+   * @returns whether they have it
+   */
+  flushTransfers?(signal: AbortSignal): Promise<boolean>
   /** Called once the load has started. The method waits for it, and a rejection interrupts the drill. */
   onLoadStarted?(): Promise<void>
   /**

@@ -285,11 +285,6 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
     targets: readonly Target[],
     limits: Readonly<{ withinMs: number; signal: AbortSignal }>,
   ): Promise<Readonly<{ target: Target; message: string }> | undefined>
-  /**
-   * Makes the stack's own replicas and periodic copies receive everything that has been written so far.
-   * @returns whether they have it
-   */
-  flushTransfers?(world: RunningWorld<T> & Needs, signal: AbortSignal): Promise<boolean>
   /** Sends an operator command. @throws EnvironmentError if it is rejected or its outcome is unknown */
   operate?(world: RunningWorld<T> & Needs, command: OperatorCommand, listener: CommandListener): Promise<void>
   /**

@@ -11,6 +11,7 @@ import { type AwaitedEvent, parameterValues, type Runbook, type SingleStep } fro
 import { formatCount, formatExactMs } from '#schema/values.ts'
 import {
   branchesOf,
+  backupLeaves,
   failoverLeaves,
   faultCommandsOf,
   type LeafStep,
@@ -237,6 +238,7 @@ export function renderPlan(
     ...(parameterLines.length === 0 ? [] : ['', 'parameters (override with --set name=value)', ...parameterLines]),
     ...(access?.lines.length ? ['', access.title, ...access.lines.map((line) => `  ${line}`)] : []),
     ...(runbook.cases === undefined ? ['', 'method', ...methodLines(runbook)] : casesOf(runbook).flatMap(caseLines)),
+    ...(runbook.backup?.length ? ['', 'backup', ...listLines(runbook, backupLeaves(runbook))] : []),
     ...(runbook.failover === undefined ? [] : ['', 'failover', ...listLines(runbook, failoverLeaves(runbook))]),
     '',
     `rollback (always runs${runbook.cases === undefined ? '' : ', after each case'})`,

@@ -5,6 +5,7 @@ import { faultOfWorld } from '#chaos/library.ts'
 import { journalOfCases } from '#judge/journal/cases.ts'
 import { discardDrillFolder, drillName, openDrillFolder, reserveDrillFolder } from '#evidence/drill-folder.ts'
 import { caseFolder } from '#evidence/drill-manifest.ts'
+import { withoutQuotedOutput } from '#evidence/withheld-text.ts'
 import { monitoredServicesOf, ruleOf, registeredFeatures, stackOfWorld } from '#extensions/registry.ts'
 import { caseResultRows } from '#report/content/cases.ts'
 import { saveCombinedResults } from '#report/stored/past-drill.ts'
@@ -206,7 +207,8 @@ class CaseRunner {
         if (isEmpty) await discardDrillFolder(this.#options.drillsFolder, this.#whole!.folder)
         throw error
       }
-      this.#stopReason = this.#world.redact(messageOf(error))
+      const reason = this.#world.redact(messageOf(error))
+      this.#stopReason = this.#world.topology.withholdsText ? withoutQuotedOutput(reason) : reason
       return { name, status: 'unknown', reason: this.#stopReason }
     }
   }

@@ -91,6 +91,15 @@ export interface StreamResult {
   readonly stderr: string
 }
 
+export interface ProjectMember {
+  readonly target: Target
+  /** The service and the replica's number that it stands for. */
+  readonly service: string
+  readonly replica: number
+  /** The names of the container in the user's own project. */
+  readonly names: readonly string[]
+}
+
 /** Each mount has a root of its own, so that it hides neither a tool nor another mount. */
 export const volumeRoot = (index: number): string => `/volumes/${index}`
 
@@ -200,10 +209,27 @@ export interface Containers {
   /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
   writeFile(target: Target, path: string, text: string, mode?: number): Promise<void>
   /**
-   * Replaces a folder of a stopped container with a snapshot from a running one, which is paused briefly.
+   * Replaces a folder of a stopped container with a snapshot from another one. If that runs, it is paused briefly.
    * @throws EnvironmentError if the folder is not in a volume
    */
   snapshotFolder(source: Target, destination: Target, path: string): Promise<void>
+  /**
+   * Replaces the contents of a folder in a container's volume with those of a folder of this machine, which is mounted
+   * read-only. The target may be in any state. Without a source, the folder becomes empty. Any user may write to it.
+   * @throws EnvironmentError
+   */
+  fillFolder(target: Target, path: string, source?: string): Promise<void>
+  /** Lets any user write to a folder in a container's volume. The target may be in any state. */
+  shareFolder(target: Target, path: string): Promise<void>
+  /** Whether a container of this Compose project runs on the world's engine. */
+  isProjectRunning(project: string): Promise<boolean>
+  /**
+   * Shows some containers to Docker's command line as a Compose project of their own, until the result is disposed.
+   * @returns the variables that lead there
+   */
+  showAsProject(
+    members: readonly ProjectMember[],
+  ): Promise<AsyncDisposable & Readonly<{ variables: Readonly<Record<string, string>> }>>
   /**
    * Allows or denies internet access. The target must own its network namespace, and may be stopped. Denying access
    * also cuts open connections.

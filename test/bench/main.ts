@@ -10,6 +10,7 @@ import { UserError } from '#util/errors.ts'
 import { asReference } from '#shipped-stacks/reference/control/data-set-view.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { runScript } from '#test/rigs/run-script.ts'
+import { benchBackup } from './backup.ts'
 import { benchCommands, type CommandsOptions } from './commands/bench-commands.ts'
 import { benchFootprint } from './footprint.ts'
 import { benchJudgment } from './judgment.ts'
@@ -23,6 +24,7 @@ const listed = {
   scale: { summary: 'resource use by region count, and WAN capacity' },
   judgment: { summary: 'CPU time of the verdict and the reports, by the length of a drill' },
   manifest: { summary: 'time and memory of a manifest of ten million rows, and of 200,000 files' },
+  backup: { summary: 'time and memory of a case at rest on a real backup of 2 GB and 100,000 files' },
   commands: { summary: 'time of each command that users call, alone or against another checkout' },
 }
 
@@ -37,6 +39,7 @@ async function bench(name: keyof typeof listed, options: Options): Promise<void>
   if ((options.rows ?? options.runs ?? options.against ?? options.list) !== undefined)
     throw new UserError(`--rows, --runs, --against and --list apply only to commands; omit them for ${name}`)
   if (name === 'judgment') return benchJudgment()
+  if (name === 'backup') return benchBackup()
   if (name === 'manifest') return benchManifest()
   if (name === 'scale' && (options.topology ?? options.pattern) !== undefined)
     throw new UserError(`--topology and --pattern apply only to wan and footprint; omit them for ${name}`)

@@ -12,9 +12,9 @@ import { docker } from '../rigs/run-program.ts'
 
 const fill = String.raw`cd /data; mkdir -p 'up [1]/deep' empty /usr/local/bin
   touch -- $'line\nfeed' $'bad\xff' $'bad\xfe' '-rf' 'back\slash' 'two  .spaces' é 'up [1]/deep/a' /usr/local/bin/sort
-  head -c 5M /dev/zero >large; ln -s $'../a b\n' link; ln -s /etc outside; mkfifo pipe; chmod 0 é`
+  head -c 5M /dev/zero >large; ln -s $'../a b\n' link; ln -s /etc outside; mkfifo pipe; chmod 0 é; chmod +x ./-rf`
 const damage = String.raw`cd /data; rm $'line\nfeed' $'bad\xff' 'up [1]/deep/a'; touch zebra
-  printf x | dd of=large bs=1 seek=5000000 conv=notrunc; ln -sfn $'../a c\n' link`
+  printf x | dd of=large bs=1 seek=5000000 conv=notrunc; ln -sfn $'../a c\n' link; chmod -x ./-rf; chmod +x 'back\slash'`
 
 test('files with odd names are compared in their innermost folders', async () => {
   await using rig = await Rig.open('manifest')
@@ -38,7 +38,13 @@ test('files with odd names are compared in their innermost folders', async () =>
       missing: 2,
       different: 2,
       added: 1,
-      examples: { missing: '/data/bad\uFFFD', different: '/data/large', added: '/data/zebra' },
+      notExecutable: 1,
+      examples: {
+        missing: '/data/bad\uFFFD',
+        different: '/data/large',
+        added: '/data/zebra',
+        notExecutable: '/data/-rf',
+      },
     },
     { ...unchanged, path: '/data/up [1]', total: 1, missing: 1, examples: { missing: '/data/up [1]/deep/a' } },
     { ...unchanged, path: '/data/empty', total: 0 },

@@ -12,7 +12,6 @@ async function restore({ a, b, replication }: Awaited<ReturnType<typeof startRep
   await dumps.checkRights(a)
   await runScript(b, dumps.script(loginTo(a), '/tmp/dump.sql'))
   await runCommand(b, dumps.restoration(loginTo(b), '/tmp/dump.sql'))
-  assert.equal(await dumps.wasLoaded(b), true)
 }
 
 const withUser = (server: ReplicaServer, user: string): ReplicaServer => ({ ...server, url: { ...server.url, user } })

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import Dockerode from 'dockerode'
 import type { ComposeWorld } from '#compose/health.ts'
 import { takeFileManifest } from '#compose/state/manifest/files.ts'
-import { compareStores, type StoreManifest, takeStoreManifest } from '#compose/state/manifest/stores.ts'
+import { StoreManifest } from '#compose/state/manifest/store-manifest.ts'
+import { compareStores, listStore } from '#compose/state/manifest/stores.ts'
 import { streamFromContainer, streamFromVolumes } from '#world/docker/exec-stream.ts'
 import { readStorage } from '#world/docker/world-containers.ts'
 
@@ -24,8 +25,11 @@ export function openManifests(docker = new Dockerode()) {
   }
   const world = operations as ComposeWorld
   return {
-    ofStore: (service: string, url: string) =>
-      takeStoreManifest(world, { site: null, service }, url, scratch.path, signal),
+    async ofStore(service: string, url: string): Promise<StoreManifest> {
+      const manifest = new StoreManifest(scratch.path)
+      await listStore(world, { site: null, service }, url, manifest, signal)
+      return manifest
+    },
     ofFiles: (service: string, paths: readonly string[]) =>
       takeFileManifest(world, { site: null, service }, paths, scratch.path, signal),
     [Symbol.dispose]: () => scratch.remove(),

@@ -25,6 +25,7 @@ const slowest = {
     'optional-cache',
     'patroni',
     'second-region',
+    'second-region-backup',
     'second-region-inventory',
     'worker',
     'writes-arrive',

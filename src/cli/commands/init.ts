@@ -12,7 +12,7 @@ import { checkout, firedrill } from '#world/host/checkout.ts'
 import { topologyName } from '#plan/runbook/project.ts'
 import { findComposeFiles } from '../target/compose-files.ts'
 import { draftTopology } from '#compose/init/draft.ts'
-import { committedTarball, fillWorkflow, parsePackageUrl } from '#compose/init/workflow.ts'
+import { committedTarball, type DraftedDrill, fillWorkflow, parsePackageUrl } from '#compose/init/workflow.ts'
 import { formatTopologyFlag } from '../next-step.ts'
 import { hostConfig, print, printNotice } from '../shared.ts'
 import { topologyFileSchema } from '../topology-file-schema.ts'
@@ -64,7 +64,7 @@ async function initProject(folder: string, paths: readonly string[], packageSour
   const outline = await readOutline(paths, environment)
   const draft = draftTopology(outline, { compose, environment })
   const template = (name: string): string => readFileSync(join(checkout, 'src/compose/init/templates', name), 'utf8')
-  const workflow = fillWorkflow(template('workflow.yml'), packageSource, draft.drill === undefined ? 'map' : 'run')
+  const workflow = fillWorkflow(template('workflow.yml'), packageSource, draft)
   const files = [
     { name: topologyName, text: `# yaml-language-server: $schema=./${schemaName}\n${draft.text}` },
     { name: schemaName, text: await topologyFileSchema() },
@@ -78,7 +78,7 @@ async function initProject(folder: string, paths: readonly string[], packageSour
   const thirdParties = describeThirdParties(outline)
   if (thirdParties !== null) printNotice(thirdParties)
   const topology = join(folder, topologyName)
-  const steps = nextSteps(draft.drill).map((step) => `${firedrill} ${step}${formatTopologyFlag(topology)}`)
+  const steps = nextSteps(draft).map((step) => `${firedrill} ${step}${formatTopologyFlag(topology)}`)
   try {
     await loadDefinition(topology)
   } catch (error) {
@@ -90,9 +90,9 @@ async function initProject(folder: string, paths: readonly string[], packageSour
 }
 
 /** An app needs a recorded write before it can lose its region, whereas a cluster's workload is complete. */
-function nextSteps(drill: string | undefined): readonly string[] {
+function nextSteps({ drill, isApp }: DraftedDrill): readonly string[] {
   if (drill === undefined) return ['map']
-  return drill === 'region-loss' ? ['run region-loss'] : ['record', 'run region-loss']
+  return isApp ? ['record', 'run region-loss'] : ['run region-loss']
 }
 
 /**

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
+import { historyRows, readHistory } from '#report/stored/history.ts'
 import { DrillTooOld, reportDrill } from '#report/stored/past-drill.ts'
 import { exitCodes } from '#schema/journal/journal.ts'
 import { EnvironmentError, messageOf, UserError } from '#util/errors.ts'
@@ -11,6 +12,7 @@ import type { SummaryOptions } from '#report/terminal/summary-options.ts'
 import { setExtensibleAction } from '../extend-command.ts'
 import { outOption, type OutOptions } from '../options/out-option.ts'
 import { print, printNotice, quoteLogsOption } from '../shared.ts'
+import { indentedColumns } from '../output/fault-screen.ts'
 import { openInBrowser } from '../output/open-file.ts'
 import { printDrill } from '../output/print-drill.ts'
 
@@ -19,6 +21,7 @@ export interface ReportOptions extends OutOptions, SummaryOptions {
   readonly open?: true
   readonly json?: true
   readonly recompute?: true
+  readonly list?: true
 }
 
 export function registerReport(program: Command): void {
@@ -28,6 +31,13 @@ export function registerReport(program: Command): void {
     .argument('[results...]', 'a drill, whose HTML report is also regenerated (default: the latest drill)')
     .option('-v, --verbose', 'print all results instead of the summary')
     .addOption(new Option('--open', "open the drill's HTML report in a browser").conflicts('recompute'))
+    .addOption(
+      new Option('--list', 'list the past drills, with their verdict, RTO, RPO and amount of data').conflicts([
+        'open',
+        'recompute',
+        'verbose',
+      ]),
+    )
     .addOption(outOption())
     .option('--json', 'print the results as JSON; with --recompute, the recomputed journal')
     .addOption(
@@ -44,7 +54,17 @@ export function registerReport(program: Command): void {
   setExtensibleAction(command, report)
 }
 
+async function listDrills(names: readonly string[], { out, json }: ReportOptions): Promise<void> {
+  if (names.length > 0) throw new EnvironmentError('--list shows all drills; name their folder with --out')
+  const { drills, problems } = await readHistory(out)
+  if (drills.length + problems.length === 0)
+    throw new EnvironmentError(`${displayPath(out)} has no drills; name their folder with --out`)
+  print(json ? JSON.stringify(drills, null, 2) : indentedColumns(historyRows(drills)).join('\n'))
+  for (const problem of problems) printNotice(problem)
+}
+
 async function report(names: readonly string[], options: ReportOptions): Promise<void> {
+  if (options.list) return listDrills(names, options)
   if (names.length > 1) throw new EnvironmentError('specify one drill')
   try {
     await showDrill(names[0], options)

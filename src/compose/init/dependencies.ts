@@ -59,7 +59,7 @@ function findStores({ all }: Context): Group {
 function draftStore(context: Context, candidate: Candidate): DraftedDependency {
   const database = findScheme(candidate.kind)?.database
   const byPort = { candidate, key: 'port', value: String(portOf(context, candidate)) } as const
-  if (database?.failover === undefined) return byPort
+  if (database?.loadContents === undefined) return byPort
   const isDatabase = database.service.purpose === 'database'
   // A replica of a database has the accounts of its source.
   const owner = context.all.find(({ source }) => isDatabase && source === candidate.replicaOf) ?? candidate

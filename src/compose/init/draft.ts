@@ -9,7 +9,7 @@ import { findScheme, nameOf, namesWithPurpose } from '#databases/registry.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { findSecrets, redactor } from '#util/secrets.ts'
 import { shellQuote } from '#util/shell-quote.ts'
-import { composeService } from '../load/compose-model.ts'
+import { composeService, type Mount } from '../load/compose-model.ts'
 import { adminPasswordVariable } from '../load/administrator.ts'
 import { openValue } from '../load/definition.ts'
 import { readOptionalFile } from '../load/expansion.ts'
@@ -41,6 +41,8 @@ interface Plan {
   readonly sections: readonly string[]
   readonly warnings: readonly string[]
   readonly needsDriver?: boolean
+  /** Set if the stack is an app with data, which `record` prepares for the loss of its region. */
+  readonly isApp?: boolean
 }
 
 interface DraftOptions {
@@ -129,7 +131,7 @@ function planApp(dependencies: readonly DraftedDependency[]): Plan {
     ...dependencies.map(dependencyEntry),
   ]
   const sections = [lines.filter(Boolean).join('\n'), setupExample]
-  return { drill: 'database-failover', sections, warnings: [] }
+  return { drill: 'database-failover', sections, warnings: [], isApp: true }
 }
 
 /** The URL of a cluster. It goes through the stack's proxies or Sentinels, if there are any. */
@@ -295,13 +297,19 @@ function planCluster(context: Context, servers: Group): Plan {
 }
 
 /** Advises on a missing database, which some projects keep in a second compose file. */
-function adviseOnMissingDatabase(file: string): string {
+function findFileWithDatabase(file: string): string | undefined {
   const hasDatabase = (path: string): boolean => {
     const images = readOptionalFile(path)?.match(/(?<=^ +image: *)\S+/gm) ?? []
     return images.some((image) => findScheme(recognize('', composeService.parse({ image }))))
   }
   const siblings = globSync(join(dirname(file), '*compose*.{yml,yaml}')).filter((path) => path !== file)
-  const other = siblings.toSorted().find(hasDatabase)
+  return siblings.toSorted().find(hasDatabase)
+}
+
+const isWritableFolder = ({ type, read_only: isReadOnly }: Mount): boolean => type !== 'tmpfs' && isReadOnly !== true
+
+function adviseOnMissingDatabase(file: string): string {
+  const other = findFileWithDatabase(file)
   if (other !== undefined)
     return `${other} has one; try: ${firedrill} init --from ${shellQuote(file)} --from ${shellQuote(other)}`
   return 'Set COMPOSE_PROFILES if one has a profile, or name the file that has it with --from.'
@@ -370,7 +378,14 @@ function choosePlan(context: Context, file: string): Plan {
     throw new EnvironmentError(
       `${file} has neither an app nor a replica of ${stores[0]!.service}. Add one, or name another file with --from.`,
     )
-  const reason = `found no database or other dependency among the services of ${file} (${namesOf(all).join(', ')}). ${adviseOnMissingDatabase(file)}`
+  const reason = `found no database, volume or other dependency among the services of ${file} (${namesOf(all).join(', ')}). ${adviseOnMissingDatabase(file)}`
+  const keepsFiles = unknown.some(({ settings }) => settings.volumes.some(isWritableFolder))
+  if (keepsFiles) {
+    const hint =
+      findFileWithDatabase(file) &&
+      `found no database in ${file}, so only its volumes are drilled. ${adviseOnMissingDatabase(file)}`
+    return { drill: 'region-loss', sections: [setupExample], warnings: hint ? [hint] : [], isApp: true }
+  }
   if (all.length === 1) throw new EnvironmentError(reason)
   return {
     sections: [setupExample],
@@ -378,8 +393,8 @@ function choosePlan(context: Context, file: string): Plan {
   }
 }
 
-function drillsEntry({ drill }: Plan): string {
-  if (drill === undefined || !builtInRunbooks().has(drill)) return ''
+function drillsEntry({ drill, isApp }: Plan): string {
+  if (drill === undefined || !builtInRunbooks({ isOneRegionApp: isApp }).has(drill)) return ''
   return [
     '# "firedrill run" runs these built-in runbooks. "firedrill list" shows the others.',
     `drills:\n  ${drill}:`,

@@ -15,15 +15,22 @@ void test('a URL reaches the workflow unchanged', () => {
     'github:team/firedrill#v1',
     'https://files.example/firedrill-0.1.0.tgz',
   ]) {
-    const [, install] = parse(fillWorkflow(template, parsePackageUrl(url), 'run')).jobs.drill.steps
+    const [, install] = parse(fillWorkflow(template, parsePackageUrl(url), { drill: 'region-loss' })).jobs.drill.steps
     assert.equal(install.env.PACKAGE, url)
   }
 })
 
 void test('without a URL, the workflow installs a tarball from .github/', () => {
-  const [, install, drill] = parse(fillWorkflow(template, committedTarball, 'map')).jobs.drill.steps
+  const [, install, drill] = parse(fillWorkflow(template, committedTarball, {})).jobs.drill.steps
   assert.match(install.env.PACKAGE, /^\$\{\{ github.workspace \}\}\/\.github\/firedrill\/firedrill-[\d.]+\.tgz$/)
   assert.deepEqual(drill.with, { command: 'map' })
+})
+
+void test("an app's workflow loses the region on its schedule, and not for a pull request", () => {
+  const { steps } = parse(fillWorkflow(template, committedTarball, { drill: 'database-failover', isApp: true })).jobs
+    .drill
+  assert.equal(steps.at(-1).with.arguments, 'region-loss')
+  assert.match(steps.at(-1).if, /event_name != 'pull_request'/)
 })
 
 void test('text that is no URL of a package is refused', () => {

@@ -25,7 +25,21 @@ export function parsePackageUrl(text: string): string {
   return text.trim()
 }
 
-export function fillWorkflow(template: string, packageSource: string, command: 'run' | 'map'): string {
+export interface DraftedDrill {
+  /** Absent if the stack can only be mapped. */
+  readonly drill?: string | undefined
+  readonly isApp?: boolean | undefined
+}
+
+/** A pull request runs only the quicker drills of an app. */
+const scheduledStep = `      - name: Lose the region
+        if: \${{ !cancelled() && github.event_name != 'pull_request' }}
+        uses: ./.github/firedrill/action
+        with: { arguments: region-loss, artifact-name: region-loss-report }
+`
+
+export function fillWorkflow(template: string, packageSource: string, { drill, isApp }: DraftedDrill): string {
   const workflow = template.replace('PACKAGE: TODO', () => `PACKAGE: ${JSON.stringify(packageSource)}`)
-  return command === 'run' ? workflow : `${workflow}        with: { command: ${command} }\n`
+  if (drill === undefined) return `${workflow}        with: { command: map }\n`
+  return isApp && drill !== 'region-loss' ? workflow + scheduledStep : workflow
 }

@@ -234,6 +234,13 @@ function checkAccepted(file: SourceFile, { accept }: TopologySettings, instances
       if (unknown !== undefined)
         reject(file, ['accept', key, index], `there is no service ${unknown}. Use one of ${names.join(', ')}.`)
     }
+  const accepted = [...(accept?.parts ?? []), ...(accept?.tables ?? [])]
+  for (const entry of Object.keys(accept?.reasons ?? {}).filter((name) => !accepted.includes(name)))
+    reject(
+      file,
+      ['accept', 'reasons', entry],
+      `"parts" and "tables" do not list it${didYouMean(entry, accepted)}. Add it there, or remove its reason.`,
+    )
 }
 
 function withProduct(instance: Instance, outline: Outline): Instance {

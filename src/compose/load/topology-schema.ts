@@ -67,12 +67,33 @@ const roleProbe = z.union(
   { error: 'expected none, { http: ":PORT/PATH", standby: ":PORT/PATH" } or { exec: [PROGRAM, ARGUMENT...] }' },
 )
 
+const commandLine = z.union([z.string().min(1), argv], { error: 'expected a shell command or a list of arguments' })
+
+const contents = z
+  .strictObject({
+    s3: z
+      .strictObject({
+        'access-key': scalar.describe('The ID of the key.'),
+        'secret-key': scalar.describe('The secret of the key.'),
+        region: z.string().default('us-east-1').describe('The region for which requests are signed.'),
+      })
+      .optional()
+      .describe('The login with which all buckets at `port` can be read.'),
+    command: commandLine
+      .optional()
+      .describe('A command in its container that prints one line for each stored item, in any order.'),
+  })
+  .refine(...exactlyOne(['s3', 'command']))
+
 const dependency = z
   .strictObject(
     {
       url: z.string().optional().describe('Its URL, if firedrill has a driver for this product.'),
       port: z.int().min(1).max(65_535).optional().describe('Its TCP port, which is enough for any service.'),
       optional: z.boolean().default(false).describe('Whether the app must keep serving while it is down.'),
+      contents: contents
+        .optional()
+        .describe('The way to list its data, which is compared after a restore. A database with a `url` needs none.'),
       provider: z
         .enum(Object.keys(providers))
         .optional()
@@ -81,14 +102,13 @@ const dependency = z
     { error: ({ code }) => (code === 'invalid_type' ? 'expected { url: URL } or { port: PORT }' : undefined) },
   )
   .refine(...exactlyOne(['url', 'port']))
+  .refine((stated) => stated.contents?.s3 === undefined || stated.port !== undefined, 'expected "port" beside "s3"')
 export type DependencySettings = z.infer<typeof dependency>
 
 const setupCommand = z.strictObject(
   {
     in: z.string({ error: 'expected the name of a service' }).describe('The service in which it runs.'),
-    command: z
-      .union([z.string().min(1), argv], { error: 'expected a shell command or a list of arguments' })
-      .describe('A command for `sh -c`, or a list of arguments, which needs no shell.'),
+    command: commandLine.describe('A command for `sh -c`, or a list of arguments, which needs no shell.'),
     capture: z
       .record(
         captureName,

@@ -2,7 +2,7 @@
 import type { Observation } from '#extensions/observer.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
-import type { RestEvidence } from '#schema/record/manifests.ts'
+import { hasDifferences, type RestEvidence } from '#schema/record/manifests.ts'
 import type { SingleStep } from '#schema/runbook/runbook.ts'
 import { injectsMainFault, methodLeaves } from '#schema/runbook/runbook-steps.ts'
 import type { Instance } from '../topology.ts'
@@ -43,7 +43,7 @@ export class RestObservation implements Observation {
 
   constructor(scene: RestScene) {
     this.#scene = scene
-    this.#held = new HeldApps(scene.world, scene.definition, scene.scope.runbook)
+    this.#held = new HeldApps(scene.world, scene.definition, scene.scope.runbook, scene.succession)
     this.#evidence = { staleTransfers: [], hasMergedFiles: scene.recovery.hasMergedFiles }
   }
 
@@ -70,7 +70,7 @@ export class RestObservation implements Observation {
         this.#isLost = true
       } else if (isCommand(step)) {
         this.#first = undefined
-        if (this.#needsApp(step)) await this.#held.release()
+        if (await this.#needsApp(step)) await this.#held.release()
       }
     })
   }
@@ -82,7 +82,8 @@ export class RestObservation implements Observation {
       const earlier = this.#beforeCommands
       if (earlier !== undefined)
         await scope.progress.step("Compare the data after the commands that followed the app's start", async () => {
-          const aroundCommands = await this.#manifests.compare(earlier, await this.#manifests.takeOfSuccessors(record))
+          const later = await this.#whileHeld(record, () => this.#manifests.takeOfSuccessors(record))
+          const aroundCommands = await this.#manifests.compare(earlier, later)
           this.#evidence = { ...this.#evidence, aroundCommands }
         })
       await this.#release(record)
@@ -103,38 +104,70 @@ export class RestObservation implements Observation {
     await scope.progress.step('Wait until the transfers are current, and take a manifest', async () => {
       await this.#held.hold()
       const first = this.#first ?? (await this.#manifests.takeOfHolders())
-      const stale = (await recovery.makeCurrent?.()) ?? []
+      const stale = (await recovery.makeCurrent?.((services, work) => this.#releasing(services, work))) ?? []
       const staleTransfers = stale.map(({ location, reason }) => ({ location, reason: scope.redact(reason) }))
       this.#beforeLoss = await this.#manifests.takeOfHolders()
       this.#evidence = {
         ...this.#evidence,
         staleTransfers,
+        lackedByBackup: await recovery.findLacked?.(first),
         whileHeld: await this.#manifests.compare(first, this.#beforeLoss),
       }
     })
   }
 
+  /** Lets a step of the backup use the services that it needs. */
+  async #releasing(services: readonly string[] | 'all', work: () => Promise<void>): Promise<void> {
+    const { world } = this.#scene
+    const paused = await this.#held.findInState('paused')
+    const needed = paused.filter((app) => services === 'all' || services.some((name) => isNamed(app, name)))
+    if (needed.length === 0) return work()
+    const readStarts = () => Promise.all(needed.map((app) => world.runningSinceMs(app)))
+    const before = await readStarts()
+    await this.#held.release(needed)
+    await work()
+    await this.#held.hold()
+    const after = await readStarts()
+    const stopped = needed.filter((_app, index) => before[index] !== after[index]).map(({ service }) => service)
+    const { stoppedForBackup = [] } = this.#evidence
+    this.#evidence = { ...this.#evidence, hasRunForBackup: true, stoppedForBackup: [...stoppedForBackup, ...stopped] }
+  }
+
   /** Whether a step starts an app or a job, or may need one that is held. A restore runs in a copy of its container. */
-  #needsApp({ start, exec, http, 'wait-for': awaited }: SingleStep): boolean {
+  async #needsApp({ start, exec, http, 'wait-for': awaited }: SingleStep): Promise<boolean> {
     if (http !== undefined || awaited?.http !== undefined) return true
     const jobs = this.#scene.world.topology.instances.filter(({ role }) => role === 'job')
-    const names = start?.services ?? (exec === undefined || exec.restore ? [] : [exec.in])
-    return [...this.#held.apps, ...jobs].some((app) => names.some((name) => isNamed(app, name)))
+    if (start !== undefined)
+      return [...this.#held.apps, ...jobs].some((app) => start.services.some((name) => isNamed(app, name)))
+    if (exec === undefined || exec.restore) return false
+    return (await this.#held.findInState('paused')).some((app) => isNamed(app, exec.in))
   }
 
   async #beforeRecoveryStep(record: DrillRecord, step: SingleStep): Promise<void> {
     if (step.exec?.restore && this.#evidence.beforeRestore === undefined) await this.#checkLoss(record)
-    if (!this.#isReleased && this.#needsApp(step)) {
+    if (!this.#isReleased && (await this.#needsApp(step))) {
       if (await this.#scene.recovery.areStoresReady(record)) await this.#compareSuccessors(record)
       await this.#release(record)
     }
-    if (isCommand(step) && this.#evidence.afterMove !== undefined)
-      this.#beforeCommands ??= await this.#manifests.takeOfSuccessors(record)
+    const { afterMove } = this.#evidence
+    if (!isCommand(step) || afterMove === undefined) return
+    // This step may be the one that restores the data, so the comparison is repeated at the end.
+    if (this.#scene.recovery.mayRestoreLate && afterMove.some(hasDifferences))
+      this.#evidence = { ...this.#evidence, afterMove: undefined }
+    else this.#beforeCommands ??= await this.#whileHeld(record, () => this.#manifests.takeOfSuccessors(record))
+  }
+
+  /** Pauses the apps that the steps have started, because firedrill's copy of an SQLite database could be torn. */
+  async #whileHeld<Result>(record: DrillRecord, work: () => Promise<Result>): Promise<Result> {
+    const running = await this.#held.findInState('running', this.#survivingApps(record))
+    await this.#scene.world.pause(running)
+    await using _hold = { [Symbol.asyncDispose]: () => this.#held.release(running) }
+    return await work()
   }
 
   /** A store that is stopped cannot be listed. The proof of its fault has to suffice. */
   async #checkLoss(record: DrillRecord): Promise<void> {
-    const stores = [...(await this.#manifests.findSuccessors(record))].filter(([{ url }]) => url !== undefined)
+    const stores = [...(await this.#manifests.findSuccessors(record))].filter(([{ list }]) => list !== undefined)
     const beforeRestore = await this.#manifests.compare(this.#beforeLoss!, await this.#manifests.take(new Map(stores)))
     this.#evidence = { ...this.#evidence, beforeRestore }
   }
@@ -143,9 +176,10 @@ export class RestObservation implements Observation {
     const { scope, recovery } = this.#scene
     await scope.progress.step('Compare the data', async () => {
       const successors = await this.#manifests.findSuccessors(record)
-      for (const [{ url }, server] of successors) if (url !== undefined) await recovery.waitForStore?.(server)
+      for (const [{ list }, server] of successors) if (list !== undefined) await recovery.waitForStore?.(server)
       const running = await this.#held.findInState('running', this.#survivingApps(record))
-      const afterMove = await this.#manifests.compare(this.#beforeLoss!, await this.#manifests.take(successors))
+      const manifest = await this.#whileHeld(record, () => this.#manifests.take(successors))
+      const afterMove = await this.#manifests.compare(this.#beforeLoss!, manifest)
       this.#evidence = { ...this.#evidence, afterMove, hasAppRun: this.#isReleased || running.length > 0 }
     })
   }

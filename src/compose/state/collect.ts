@@ -34,6 +34,8 @@ export interface Collection {
   readonly dropped: readonly DroppedPage[]
   /** The names of the stated pages that did not work at first, and so are not compared. */
   readonly failed: readonly string[]
+  /** The names of the stated or linked pages that had a server error at first. */
+  readonly serverErrors: readonly string[]
   /** The paths that were requested. A later crawl skips them, so that it repeats no action. */
   readonly tried: readonly string[]
   readonly isCutShort: boolean
@@ -55,6 +57,7 @@ const maxPerShape = 3
 /** Matches a stated path that shows another page for each written item. */
 const itemPlaceholder = /\{(key|id|update)\}/
 const maxPathLength = 1000
+const firstServerError = 500
 const deniedStatuses = new Set([401, 403])
 /** Matches the words of pages that describe the servers or call third parties. */
 const statelessWord =
@@ -222,5 +225,8 @@ export async function collectPages(site: Site, tried: readonly string[], budget:
   }
   const requested = [...pages, ...others].flatMap(({ address }) => address.path ?? [])
   const failed = followsLinks ? [] : others.map(({ address }) => nameOf(address, site.redact))
-  return { pages: kept, dropped, failed, tried: [...tried, ...requested], isCutShort }
+  const serverErrors = others
+    .filter(({ visits }) => (visits[0]!.response?.status ?? 0) >= firstServerError)
+    .map(({ address }) => nameOf(address, site.redact))
+  return { pages: kept, dropped, failed, serverErrors, tried: [...tried, ...requested], isCutShort }
 }

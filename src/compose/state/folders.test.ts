@@ -60,18 +60,6 @@ test('a file has arrived only if it has kept its time, because both sides may ge
   assert.equal(compare(before, listing(['/data/a', '/other', '/data/b']))[0]!.files!.arrived, 1)
 })
 
-test('a running database is its SQLite file, or the folder of its open files', () => {
-  const files = ['/data/app/app.db 1 sqlite', '/data/queue/LOCK 1 open', '/data/queue/wal/1 1 open', '/data/a.png']
-  const [folder] = compare(listing(files, { mounts: ['/data'] }), listing([]))
-  assert.deepEqual(folder!.databases, ['/data/app/app.db', '/data/queue'])
-})
-
-test('a database includes a description beside its folder, but no key', () => {
-  const files = ['/data/a/store/root 1 open', '/data/a/meta.json 1', '/data/b/store/root 1 open', '/data/b/key 1']
-  const after = listing(['/data/a/meta.json 1', '/data/b/key 2'])
-  assert.deepEqual(compare(listing(files, { mounts: ['/data'] }), after)[0]!.databases, ['/data/a', '/data/b/store'])
-})
-
 test('a file is not missing if the successor has too many newer ones to list it', () => {
   const before = listing(['/data/old', '/data/files/a', '/data/files/b'], { mounts: ['/data'] })
   const [folder] = compare(before, listing([], { cutoffsMs: new Map([['/data', 50]]) }))
@@ -146,6 +134,6 @@ test('a listing has paths with spaces, and files that are too large for a digest
   assert.deepEqual([listedMs, imagePaths, [...cutoffsMs]], [9500, ['/bin'], [['/a', 1500]]])
   assert.deepEqual(Object.fromEntries(files), {
     '/a/1 2.txt': { modifiedMs: 1500, bytes: 12, digest: '0123', keys: 2 },
-    '/big': { modifiedMs: 2000, bytes: 5_000_000, database: 'sqlite' },
+    '/big': { modifiedMs: 2000, bytes: 5_000_000, isSqlite: true },
   })
 })

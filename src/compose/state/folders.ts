@@ -3,12 +3,12 @@ import { posix } from 'node:path'
 import { unescape } from 'node:querystring'
 import type { Span } from '#schema/nanoseconds.ts'
 import type { FileCounts, StateItem } from '#schema/record/app-state.ts'
-import { isWithinPath, outermostPaths } from '#util/paths.ts'
+import { isWithinPath } from '#util/paths.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { Listing } from './list-files.ts'
 import { holdsSentData, type SentData } from './written-files.ts'
 
-export interface Folder extends Pick<StateItem, 'files' | 'newFiles' | 'databases' | 'examples'> {
+export interface Folder extends Pick<StateItem, 'files' | 'newFiles' | 'examples'> {
   /** The path of the folder, or of a single file. */
   readonly path: string
   /** The names in the paths of the folder's missing files, without their extensions. */
@@ -22,6 +22,8 @@ export interface Comparison {
   readonly copiedWithinMs: number
   /** In a generated region, the time from the drill's origin until its latest fault, on the clock of the listings. */
   readonly undisturbed?: Span | undefined
+  /** Whether a backup brings this path to the successor. It need not keep the times of files. */
+  readonly isRestored?: ((path: string) => boolean) | undefined
   /** Undefined if the successor has the same container, whose files may have changed but were not left behind. */
   readonly sent?: SentData | undefined
   readonly redact: Redact
@@ -107,36 +109,17 @@ function hasArrived({ before, after }: Comparison, path: string): boolean {
   return modifiedMs >= before.createdMs && timesMs.includes(after.files.get(path)!.modifiedMs)
 }
 
-/**
- * The path of the database to which a file within `folder` belongs. SQLite keeps a database in one file. Other engines
- * use a folder, and some put a description beside it, which must not be copied alone. The successor has generated
- * the same description.
- */
-function extentOf(comparison: Comparison, folder: string, paths: readonly string[], file: string): string {
-  const own = posix.dirname(file)
-  if (comparison.before.files.get(file)!.database === 'sqlite' || own === folder || file === folder) return file
-  const parent = posix.dirname(own)
-  const beside = paths.filter((path) => isWithinPath(parent, path) && !isWithinPath(own, path))
-  const isDescription = (path: string): boolean =>
-    posix.dirname(path) === parent && !isLost(comparison, path) && !hasArrived(comparison, path)
-  return parent !== folder && beside.length > 0 && beside.every(isDescription) ? parent : own
-}
-
-function findDatabases(comparison: Comparison, folder: string, paths: readonly string[]): readonly string[] {
-  const databases = paths
-    .filter((path) => comparison.before.files.get(path)!.database !== undefined)
-    .map((path) => extentOf(comparison, folder, paths, path))
-  return outermostPaths([...new Set(databases)].toSorted())
-}
-
-function describeNewFiles({ before, after, undisturbed }: Comparison, folder: string): Folder['newFiles'] {
+function describeNewFiles({ before, after, undisturbed, isRestored }: Comparison, folder: string): Folder['newFiles'] {
   if (undisturbed === undefined) return undefined
   const { fromMs, toMs } = undisturbed
   const timesIn = ({ files }: Listing): readonly number[] =>
     [...files].flatMap(([path, { modifiedMs }]) =>
       isWithinPath(folder, path) && modifiedMs > fromMs && modifiedMs < toMs ? modifiedMs - fromMs : [],
     )
-  const receivedMs = Math.max(0, ...timesIn(after))
+  const restored = { ...before, files: new Map([...before.files].filter(([path]) => after.files.has(path))) }
+  // If the backup has all listed files, the newest one that it has is unknown.
+  if (isRestored?.(folder) && timesIn(restored).length === timesIn(before).length) return undefined
+  const receivedMs = Math.max(0, ...timesIn(isRestored?.(folder) ? restored : after))
   return { count: timesIn(before).length, listedMs: before.listedMs - fromMs, receivedMs, faultMs: toMs - fromMs }
 }
 
@@ -172,7 +155,6 @@ function describeFolder(comparison: Comparison, folder: string, paths: readonly 
     path: folder,
     files,
     newFiles: describeNewFiles(comparison, folder),
-    databases: findDatabases(comparison, folder, paths),
     examples: { missing: largest && redact(largest), different: oldest && redact(oldest) },
     missingNames: new Set(names.map(stemOf)),
   }

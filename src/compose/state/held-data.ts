@@ -8,11 +8,16 @@ import type { ComparedHolder } from '#schema/record/manifests.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
 import type { Definition } from '../load/definition.ts'
 import type { Instance } from '../topology.ts'
-import { type Holders, statedPathsOf, type Succession } from './inventory.ts'
-import { canListStore } from './manifest/stores.ts'
+import { type Holders, isCopiedStore, sqliteFilesOf, statedPathsOf, type Succession } from './inventory.ts'
+import { listerOf } from './manifest/listers.ts'
 import type { Recovery } from './recovery.ts'
-import { compareStackManifests, type HeldData, type StackManifest, takeStackManifest } from './stack-manifest.ts'
-import { urlOfStore } from './store-mounts.ts'
+import {
+  compareStackManifests,
+  type HeldData,
+  type ManifestOptions,
+  type StackManifest,
+  takeStackManifest,
+} from './stack-manifest.ts'
 
 export interface MoveScene {
   readonly world: ComposeWorld
@@ -20,11 +25,6 @@ export interface MoveScene {
   readonly definition: Definition
   readonly succession: Succession
   readonly recovery: Recovery
-}
-
-function listableUrlOf(definition: Definition, instance: Instance): string | undefined {
-  const url = urlOfStore(definition, instance)
-  return url !== undefined && canListStore(url) ? url : undefined
 }
 
 export class HeldManifests implements AsyncDisposable {
@@ -45,7 +45,9 @@ export class HeldManifests implements AsyncDisposable {
       const name = succession.namesIn(definition)(holder)[0]!
       const volumes = own.filter(({ place }) => place !== 'container').map(({ path }) => path)
       const folders = [...new Set([...volumes, ...statedPathsOf(definition, succession, name)])]
-      return { holder, url: listableUrlOf(definition, holder), mounts: own.map(({ path }) => path), folders }
+      const list = isCopiedStore(definition, succession, holder) ? undefined : listerOf(definition, holder)
+      const sqliteFiles = sqliteFilesOf({ ...storage, mounts: own })
+      return { holder, list, mounts: own.map(({ path }) => path), sqliteFiles, folders }
     })
   }
 
@@ -56,23 +58,27 @@ export class HeldManifests implements AsyncDisposable {
     const pairs = this.#data.flatMap((data) => {
       const successor = recovery.successorOf(data.holder, record)
       if (successor === undefined) return []
-      const canBeListed = data.url === undefined || findContainer(containers, successor)?.state === 'running'
+      const canBeListed = data.list === undefined || findContainer(containers, successor)?.state === 'running'
       return canBeListed ? [[data, successor] as const] : []
     })
     return new Map(pairs)
   }
 
-  takeOfHolders(): Promise<StackManifest> {
-    return this.take(new Map(this.#data.map((data) => [data, data.holder])))
+  takeOfHolders(options?: ManifestOptions): Promise<StackManifest> {
+    return this.take(new Map(this.#data.map((data) => [data, data.holder])), options)
   }
 
   async takeOfSuccessors(record: DrillRecord): Promise<StackManifest> {
     return this.take(await this.findSuccessors(record))
   }
 
-  take(places: ReadonlyMap<HeldData, Instance>): Promise<StackManifest> {
+  take(places: ReadonlyMap<HeldData, Instance>, options?: ManifestOptions): Promise<StackManifest> {
     const { world, scope } = this.#scene
-    return takeStackManifest({ world, scratch: this.#scratch, redact: scope.redact, signal: scope.signal }, places)
+    return takeStackManifest(
+      { world, scratch: this.#scratch, redact: scope.redact, signal: scope.signal },
+      places,
+      options,
+    )
   }
 
   compare(before: StackManifest, after: StackManifest): Promise<readonly ComparedHolder[]> {

@@ -1,10 +1,10 @@
-// Pairs each service that no longer serves with its successor, and lists the parts that had to move with it.
+// Lists the services that hold an app's data, and pairs each that no longer serves with its successor.
 import { isDeepStrictEqual } from 'node:util'
 import { findScheme } from '#databases/registry.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { clockFolder } from '#schema/faults/clock-skew.ts'
-import { hasTarget, isMainFault } from '#schema/journal/journal.ts'
-import { sinceMs, type Span } from '#schema/nanoseconds.ts'
+import { hasTarget } from '#schema/journal/journal.ts'
+import type { Span } from '#schema/nanoseconds.ts'
 import type { StateItem, Transfer } from '#schema/record/app-state.ts'
 import { acceptedPathsOf } from '#schema/topology/accept.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -13,21 +13,19 @@ import { isWithinPath } from '#util/paths.ts'
 import { addedVolumePrefix, otherNames, writableSourcesOf } from '../load/compose-model.ts'
 import { type Definition, reloadDefinition } from '../load/definition.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
-import { defaultPortOf } from '../load/recognize.ts'
 import type { Instance } from '../topology.ts'
-import { compareFolders, findNamesake, type Folder } from './folders.ts'
 import { type Listing, listFiles } from './list-files.ts'
 import { type Mount, splitStoreMounts } from './store-mounts.ts'
-import { digestUploads, listTemplates } from './written-files.ts'
 
 /** The mounts of a container that serves the app, and its files. Neither includes the data of a store. */
-interface Storage {
+export interface Storage {
   readonly mounts: readonly Mount[]
   readonly listing?: Listing | undefined
+  /** The mounts with the data of a store. */
+  readonly dataFolders?: readonly string[]
 }
 
 export type Holders = ReadonlyMap<Instance, Storage>
-export type InventoryItem = StateItem & { readonly missingNames?: ReadonlySet<string> }
 
 /** The kinds of fault after which other containers serve instead of the target. */
 export const displacingKinds = new Set([
@@ -47,6 +45,28 @@ const runningStates = new Set<string | undefined>(['running', 'restarting'])
 
 export const isStore = ({ product, role }: Instance): boolean => role === 'replica' || product !== undefined
 
+/** A cache may have data only in its memory. Any other store has on its disk all that would survive a crash. */
+export const keepsDataInFiles = ({ product }: Instance): boolean =>
+  findScheme(product)?.database.service.purpose !== 'cache'
+
+/** Whether a service moves as a snapshot of its files, and is therefore held still and compared like an app. */
+export function isCopiedStore({ topology }: Definition, { copies }: Succession, instance: Instance): boolean {
+  const name = instance.duplicateOf ?? instance.source
+  const isCopied = copies !== undefined && copies.pathsOf(name).length > 0
+  return isCopied && keepsDataInFiles(instance) && !topology.laggingStores?.includes(name)
+}
+
+/** Whether a service's data is one part, whose files are not compared. */
+export function isWholeStore(definition: Definition, succession: Succession, instance: Instance): boolean {
+  const { contents } = definition.settings.dependencies[instance.duplicateOf ?? instance.source] ?? {}
+  return (isStore(instance) || contents !== undefined) && !isCopiedStore(definition, succession, instance)
+}
+
+export function sqliteFilesOf({ listing, mounts }: Storage): readonly string[] {
+  const isMounted = (path: string): boolean => mounts.some((mount) => isWithinPath(mount.path, path))
+  return [...(listing?.files ?? [])].flatMap(([path, { isSqlite }]) => (isSqlite && isMounted(path) ? path : []))
+}
+
 type NamesOf = (instance: Instance) => readonly string[]
 
 /** The periodic copies that take files to the successors. They keep the files' times. */
@@ -59,7 +79,7 @@ interface FileCopies {
 /** The way in which other containers take over in one world. */
 export interface Succession {
   /** Selects the running instances that serve the app. */
-  selectServing(running: readonly Instance[], record: DrillRecord): Promise<readonly Instance[]>
+  selectServing(running: readonly Instance[], record: Pick<DrillRecord, 'faults'>): Promise<readonly Instance[]>
   /** The names by which other services reach each instance. */
   namesIn(definition: Definition): NamesOf
   /** Adds what is known about the transfer of a store. Returns its parts, which may be none. */
@@ -67,8 +87,10 @@ export interface Succession {
   /** Describes the container that should do the work of a service without a successor. */
   findStoppedSuccessor?(holder: Instance, name: string, namesOf: NamesOf): Promise<StateItem['stoppedSuccessor']>
   readonly copies?: FileCopies
-  /** The folders that firedrill mounts in a store to transfer its data. */
+  /** The folders that firedrill mounts in a service to transfer its data. */
   readonly transferFolders?: readonly string[]
+  /** Whether the user's own file lets this service write to the place for backups. */
+  writesBackups?(instance: Instance): boolean
 }
 
 /** In a stack that fails over automatically, every running container serves unless a fault has displaced it. */
@@ -86,9 +108,9 @@ export const automaticSuccession: Succession = {
   describeStore: async (item) => (item.isDatabase || !coordinators.has(item.product) ? [item] : []),
 }
 
-async function findServing(
+export async function findServing(
   world: ComposeWorld,
-  record: DrillRecord,
+  record: Pick<DrillRecord, 'faults'>,
   succession: Succession,
 ): Promise<readonly Instance[]> {
   const containers = await world.containers()
@@ -141,15 +163,6 @@ export function chooseSuccessor(
   return { successor, name, hasOtherSettings: successor !== undefined && !isStated && !twins.includes(successor) }
 }
 
-/** The services of other regions that replace no lost one. Any of them may do this one's work with another program. */
-function findPossibleSuccessors(lost: Instance, serving: readonly Instance[], scene: Scene): readonly string[] {
-  const namesOf = scene.succession.namesIn(scene.definition)
-  return serving
-    .filter((other) => other.site !== lost.site && !isStore(other))
-    .filter((other) => scene.displaced.every(({ holder }) => !findSuccessor(holder, [other], namesOf).successor))
-    .map(({ service }) => service)
-}
-
 /** The mounts whose contents can change: the writable ones, and those that a job fills. */
 async function listMounts(world: ComposeWorld, definition: Definition, instance: Instance): Promise<readonly Mount[]> {
   const { outline, settings, topology } = definition
@@ -167,9 +180,9 @@ async function listMounts(world: ComposeWorld, definition: Definition, instance:
   })
 }
 
-const keysOf = ({ drill }: DrillRecord): RegExp => keyPatternInFiles(keyPrefixOf(drill))
+export const keysOf = ({ drill }: Pick<DrillRecord, 'drill'>): RegExp => keyPatternInFiles(keyPrefixOf(drill))
 
-const pathsOf = (mounts: readonly Mount[]): readonly string[] => mounts.map(({ path }) => path)
+export const pathsOf = (mounts: readonly Mount[]): readonly string[] => mounts.map(({ path }) => path)
 
 /** The paths of a service that the topology copies or accepts. */
 export function statedPathsOf({ settings }: Definition, { copies }: Succession, name: string): readonly string[] {
@@ -185,36 +198,44 @@ async function listOrdinaryMounts(
   definition: Definition,
   succession: Succession,
   instances: readonly Instance[],
-): Promise<readonly (readonly [Instance, readonly Mount[]])[]> {
+): Promise<readonly (readonly [Instance, Storage])[]> {
   const { transferFolders = [] } = succession
   const splitting = instances.map(async (instance) => {
-    const mounts = await listMounts(world, definition, instance)
-    if (!isStore(instance)) return { instance, own: [], others: mounts }
-    const ofUser = mounts.filter(({ path }) => !transferFolders.includes(path))
-    return { instance, ...(await splitStoreMounts(world, definition, instance, ofUser)) }
+    const mounts = (await listMounts(world, definition, instance)).filter(({ path }) => !transferFolders.includes(path))
+    if (!isWholeStore(definition, succession, instance)) return { instance, own: [], others: mounts }
+    return { instance, ...(await splitStoreMounts(world, definition, instance, mounts)) }
   })
   const splits = await Promise.all(splitting)
   const dataVolumes = new Set<string | undefined>(
     splits.flatMap(({ own }) => own.flatMap(({ source }) => source ?? [])),
   )
-  return splits.map(({ instance, others }) => {
+  return splits.map(({ instance, own, others }) => {
     const stated = statedPathsOf(definition, succession, succession.namesIn(definition)(instance)[0]!)
     const statedIn = ({ path: folder, place }: Mount): readonly Mount[] =>
       stated.filter((path) => isWithinPath(folder, path)).map((path) => ({ path, place, source: undefined }))
-    return [instance, others.flatMap((mount) => (dataVolumes.has(mount.source) ? statedIn(mount) : mount))]
+    const mounts = others.flatMap((mount) => (dataVolumes.has(mount.source) ? statedIn(mount) : mount))
+    return [instance, { mounts, dataFolders: pathsOf(own.filter(({ place }) => place === 'volume')) }]
   })
 }
 
-export async function listHolders(world: ComposeWorld, record: DrillRecord, succession: Succession): Promise<Holders> {
+export async function listHolders(
+  world: ComposeWorld,
+  record: Pick<DrillRecord, 'drill' | 'faults'>,
+  succession: Succession,
+): Promise<Holders> {
   const definition = await reloadDefinition(world.topology)
   const serving = await findServing(world, record, succession)
-  const entries = (await listOrdinaryMounts(world, definition, succession, serving)).map(async ([instance, mounts]) => {
-    const hasOnlyData = isStore(instance) && mounts.length === 0
-    const added = mounts.filter(({ place }) => place === 'container')
-    const search = isStore(instance) ? undefined : { pattern: keysOf(record), mounts: pathsOf(added) }
-    const listing = hasOnlyData ? undefined : await listFiles(world, instance, pathsOf(mounts), search)
-    return [instance, { mounts, listing }] as const
-  })
+  const entries = (await listOrdinaryMounts(world, definition, succession, serving)).map(
+    async ([instance, storage]) => {
+      const { mounts } = storage
+      const isWhole = isWholeStore(definition, succession, instance)
+      const hasOnlyData = isWhole && mounts.length === 0
+      const added = mounts.filter(({ place }) => place === 'container')
+      const search = isWhole ? undefined : { pattern: keysOf(record), mounts: pathsOf(added) }
+      const listing = hasOnlyData ? undefined : await listFiles(world, instance, pathsOf(mounts), search)
+      return [instance, { ...storage, listing }] as const
+    },
+  )
   return new Map(await Promise.all(entries))
 }
 
@@ -252,135 +273,4 @@ export interface Scene {
   readonly displaced: readonly Displaced[]
   readonly undisturbed: Span | undefined
   readonly record: DrillRecord
-}
-
-export const itemOf = ({ name, holder, successor }: Displaced, kind: StateItem['kind']): StateItem => ({
-  kind,
-  service: name,
-  holder: holder.service,
-  successor: successor?.service ?? null,
-})
-
-/** Whether a service is a well-known server, such as memcached or Elasticsearch, even if firedrill has no driver for it. */
-function isKnownServer({ outline }: Definition, { name, holder }: Displaced): boolean {
-  return defaultPortOf(name, outline.services.get(holder.source)!) !== undefined
-}
-
-function describeStore(scene: Scene, store: Displaced): Promise<readonly StateItem[]> {
-  const { name, holder } = store
-  const { dependencies = [] } = scene.world.topology
-  const isPrimary = dependencies.some((other) => other.isPrimary && other.service === holder.service)
-  const { optional } = scene.definition.settings.dependencies[name] ?? {}
-  const isCache = holder.product === undefined || findScheme(holder.product)?.database.service?.purpose === 'cache'
-  const item: StateItem = {
-    ...itemOf(store, 'store'),
-    stoppedSuccessor: store.stoppedSuccessor,
-    product: holder.product,
-    isDatabase: holder.role === 'replica' || isPrimary,
-    isOptionalCache: optional === true && isCache,
-  }
-  return scene.succession.describeStore(item, store, scene)
-}
-
-/**
- * Whether a service reports this mount. Of the services that share a volume, that is one for which the topology names
- * a path there, or else the first that can write to it. A plan then names each volume once.
- */
-function isOwner({ displaced }: Scene, { name }: Displaced, { source }: Mount): boolean {
-  const users = displaced.flatMap((user) =>
-    user.mounts.filter((mount) => source !== undefined && mount.source === source).map((mount) => ({ user, mount })),
-  )
-  const owner =
-    users.find(({ user, mount }) => user.stated.some((path) => isWithinPath(mount.path, path))) ??
-    users.find(({ mount }) => mount.place !== 'output') ??
-    users[0]
-  return owner === undefined || owner.user.name === name
-}
-
-async function describeFiles(scene: Scene, service: Displaced): Promise<readonly InventoryItem[]> {
-  const { world, definition, undisturbed, record } = scene
-  const { listing: before, mounts, stated, holder, successor } = service
-  const { copies } = scene.succession
-  const volumes = mounts.filter(({ place }) => place !== 'container')
-  const declared = [...new Set([...pathsOf(volumes), ...stated])]
-  const after = successor
-    ? await listFiles(world, successor, pathsOf(mounts))
-    : before && { ...before, files: new Map() }
-  const copiedWithinMs = copies?.withinMs ?? 0
-  const uploads = digestUploads(listTemplates(definition))
-  const sent = successor === holder ? undefined : { keys: keysOf(record), uploads }
-  const redact = (text: string): string => world.redact(text)
-  const folders: readonly Folder[] =
-    before && after
-      ? compareFolders({ before, after, copiedWithinMs, undisturbed, sent, redact }, declared)
-      : declared.map((path) => ({ path, missingNames: new Set() }))
-  const isServer = isKnownServer(definition, service) || service.name in definition.settings.dependencies
-  const innermostFirst = volumes.toSorted((left, right) => right.path.length - left.path.length)
-  const filled = folders.filter(({ path, files }) => stated.includes(path) || files?.written)
-  const usedFolders = [...(before?.emptyFolders ?? []), ...filled.map(({ path }) => path)]
-  return folders.flatMap((folder) => {
-    const { path, files, databases = [] } = folder
-    const mount = innermostFirst.find((volume) => isWithinPath(volume.path, path))
-    const isEmpty = files?.total === 0
-    const isRemainder = stated.some((inner) => inner !== path && isWithinPath(path, inner))
-    if (isRemainder && isEmpty) return []
-    if (mount !== undefined && !stated.includes(path) && !isOwner(scene, service, mount)) return []
-    return {
-      ...itemOf(service, 'files'),
-      ...folder,
-      transfer: copies?.transferOf(service.name, path),
-      namesake: isEmpty && path === mount?.path ? findNamesake(path, usedFolders, pathsOf(volumes)) : undefined,
-      place: mount?.place === 'volume' && before?.files.has(mount.path) ? 'file' : (mount?.place ?? 'container'),
-      // All files of a database server must be from the same moment, and not only those that it has open.
-      databases: isServer && databases.length > 0 ? [path] : databases,
-    }
-  })
-}
-
-/** The parts in a store's mounts. Its other files may be its data, which is transferred in its own way. */
-async function describeOtherMounts(scene: Scene, store: Displaced): Promise<readonly InventoryItem[]> {
-  const { mounts, holder, successor } = store
-  if (mounts.length === 0 || successor === undefined) return []
-  const isMounted = (path: string): boolean => mounts.some((mount) => isWithinPath(mount.path, path))
-  const items = await describeFiles(scene, { ...store, stated: store.stated.filter(isMounted) })
-  return items.flatMap((item) => (isMounted(item.path!) ? { ...item, product: holder.product } : []))
-}
-
-/** Lists the parts of each service that has been displaced since `before`. */
-export async function compareHolders(
-  world: ComposeWorld,
-  record: DrillRecord,
-  succession: Succession,
-  before: Holders,
-  originWallMs: number,
-): Promise<readonly InventoryItem[]> {
-  const { copies } = succession
-  const [serving, definition] = await Promise.all([
-    findServing(world, record, succession),
-    reloadDefinition(world.topology),
-  ])
-  const namesOf = succession.namesIn(definition)
-  const hasLostDisk = ({ service }: Instance): boolean =>
-    record.faults.some((fault) => fault.kind === 'disk-loss' && hasTarget(fault, service))
-  const affected = [...before].filter(([holder]) => !serving.includes(holder) || hasLostDisk(holder))
-  const displaced = await Array.fromAsync(affected, async ([holder, storage]): Promise<Displaced> => {
-    const { successor, name, hasOtherSettings } = chooseSuccessor(holder, serving, definition, namesOf)
-    const stated = statedPathsOf(definition, succession, name)
-    const stoppedSuccessor = successor ? undefined : await succession.findStoppedSuccessor?.(holder, name, namesOf)
-    return { ...storage, name, holder, successor, stoppedSuccessor, hasOtherSettings, stated }
-  })
-  // Only those copies are known to keep the times of files.
-  const fault = copies && record.faults.findLast(isMainFault)
-  const undisturbed = fault && { fromMs: originWallMs, toMs: originWallMs + sinceMs(record.originNs, fault.lastNs) }
-  const scene = { world, definition, displaced, undisturbed, record, succession }
-  const items = displaced.map(async (service): Promise<readonly InventoryItem[]> => {
-    const { holder, successor, stoppedSuccessor, hasOtherSettings, mounts } = service
-    if (isStore(holder) || (mounts.length === 0 && isKnownServer(definition, service)))
-      return [...(await describeStore(scene, service)), ...(await describeOtherMounts(scene, service))]
-    // A standby may have stopped because it lacks its files.
-    const files = successor || stoppedSuccessor ? await describeFiles(scene, service) : []
-    const possibleSuccessors = successor ? undefined : findPossibleSuccessors(holder, serving, scene)
-    return [{ ...itemOf(service, 'service'), stoppedSuccessor, hasOtherSettings, possibleSuccessors }, ...files]
-  })
-  return (await Promise.all(items)).flat()
 }

@@ -8,8 +8,8 @@ export interface ListedFile {
   readonly bytes: number
   /** Equal contents have the same digest. A large file has none. */
   digest?: string
-  /** Set for an SQLite database, and for a file that a process has locked or is updating in place. */
-  database?: 'sqlite' | 'open'
+  /** Set if it begins with the header of an SQLite database. */
+  isSqlite?: true
   /** The number of different keys of the workload in its contents. Set only if it was searched, and has any. */
   keys?: number
 }
@@ -44,8 +44,6 @@ const maxDigestBytes = 4 * 1024 * 1024
 const maxSearchedBytes = 64 * 1024 * 1024
 const digestLength = 16
 const timeoutMs = 60_000
-/** Matches the `fdinfo` of a descriptor that holds a lock, or that has O_RDWR without O_APPEND; see proc(5). */
-const updatedInPlace = String.raw`^(lock:|flags:\s+[0-7]*[0145][0-7][0-7]2$)`
 
 /**
  * In the container's layer, this lists the files whose ctime is later than the container's creation. Unlike `docker
@@ -73,7 +71,6 @@ find . -xdev -mindepth 1 -name $'*\n*' -prune -o ! -newerct "@$since" $skip -fpr
   -o -type d -empty -fprintf /tmp/folders 'folder %p\n' -o -type f -printf "$format" | report /
 head -qn ${maxFiles} /tmp/image /tmp/folders
 for mount; do find ".$mount" -xdev -name $'*\n*' -prune -o -type f -printf "$format" | report "$mount"; done
-grep -lE '${updatedInPlace}' /proc/[0-9]*/fdinfo/* | sed s/fdinfo/fd/ | xargs -r readlink | sed 's/^/open ./'
 exit 0`
 
 /** The digest that a listing has for a file with these contents. */
@@ -93,7 +90,7 @@ export function parseListing(output: string): Omit<Listing, 'createdMs' | 'mount
     if (file === undefined) continue
     if (kind === 'digest') file.digest = first
     if (kind === 'keys') file.keys = Number(first)
-    if (kind === 'sqlite' || kind === 'open') file.database ??= kind
+    if (kind === 'sqlite') file.isSqlite = true
   }
   return { listedMs: 1000 * Number(/^now (\S+)/.exec(output)?.[1]), files, imagePaths, emptyFolders, cutoffsMs }
 }

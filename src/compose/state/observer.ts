@@ -2,7 +2,13 @@
 import type { DrillRecord } from '#judge/measure/record.ts'
 import type { Observation, Observer, ObserverScope, StopMoment } from '#extensions/observer.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { type ComparedPage, type DroppedPage, locationOf, type StateComparison } from '#schema/record/app-state.ts'
+import {
+  type AppStateEvidence,
+  type ComparedPage,
+  type DroppedPage,
+  locationOf,
+  type StateComparison,
+} from '#schema/record/app-state.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
 import type { RestEvidence } from '#schema/record/manifests.ts'
 import { waitUntil } from '#util/wait.ts'
@@ -23,17 +29,18 @@ import { PlannedStop } from './planned-stop.ts'
 import { restoreOf } from './recovery.ts'
 import { browserOf, nameOf, type Site } from './browser.ts'
 import { type Budget, type CollectedPage, collectPages, sendFirstRequest } from './collect.ts'
+import { compareHolders, type InventoryItem } from './displaced-parts.ts'
 import { namesIn } from './folders.ts'
 import {
   automaticSuccession,
   type Succession,
-  compareHolders,
   displacingKinds,
   type Holders,
-  type InventoryItem,
   listHolders,
+  sqliteFilesOf,
 } from './inventory.ts'
 import { type RevisitedPage, revisitPages } from './revisit.ts'
+import { findDamagedDatabases } from './sqlite-damage.ts'
 
 /** The limits on crawling. After a move, only the pages of one further write are added. */
 const budgets = { first: { pages: 80, withinMs: 60_000 }, later: { pages: 8, withinMs: 10_000 } }
@@ -53,7 +60,8 @@ function concurrencyUnderLoad({ calibration }: Runbook): number {
   return Math.min(maxVisitors.underLoad, Math.max(1, Math.floor((calibration?.capacity ?? 0) / capacityPerVisitor)))
 }
 
-const hasPages = (topology: ComposeTopology): boolean => hasHttpWorkload(topology) && !!topology.requests?.length
+const hasPages = (topology: ComposeTopology): boolean =>
+  hasHttpWorkload(topology) && !!topology.requests?.length && !topology.lacksAccount
 
 /** Whether other containers, or a restored store, may serve after one of the plan's steps. */
 export function mayLeaveStateBehind(topology: ComposeTopology, runbook: Runbook): boolean {
@@ -90,6 +98,7 @@ class StateObservation implements Observation, StateComparer {
   #pages: readonly CollectedPage[] = []
   #droppedPages: readonly DroppedPage[] = []
   readonly #failedPages = new Set<string>()
+  readonly #serverErrors = new Set<string>()
   #triedPaths: readonly string[] = []
   /** The containers that serve, with their files. Undefined until the first fault is due. */
   #holders: Holders | undefined
@@ -100,6 +109,7 @@ class StateObservation implements Observation, StateComparer {
   #stop: PlannedStop | undefined
   #collectedMs: number | undefined
   #isCutShort = false
+  #damagedDatabases: AppStateEvidence['damagedDatabases']
   #error: string | undefined
   /** The latest queued task, through which steps in parallel branches take turns. */
   #latest: Promise<unknown> = Promise.resolve()
@@ -177,7 +187,13 @@ class StateObservation implements Observation, StateComparer {
     // After a failed failover, every part would look lost.
     const { action, failed } = record.steps.findLast((step) => step.action !== null) ?? {}
     if (area === undefined || (action === 'failover' && failed !== null)) return this.read(record)
-    return this.attempt(() => this.#compare(record, area))
+    return this.attempt(async () => {
+      await this.#compare(record, area)
+      const hasSqlite = this.#holders?.values().some((storage) => sqliteFilesOf(storage).length > 0)
+      if (!hasSqlite || this.#comparisons.length === 0) return
+      const serving = await listHolders(this.#world, record, this.#succession)
+      this.#damagedDatabases = await findDamagedDatabases(this.#world, serving, this.#scope.signal)
+    })
   }
 
   async listHolders(record: DrillRecord): Promise<Holders> {
@@ -219,8 +235,10 @@ class StateObservation implements Observation, StateComparer {
         comparisons: [...this.#comparisons],
         droppedPages: this.#droppedPages,
         failedPages: [...this.#failedPages],
+        serverErrorPages: this.#world.topology.hasRealData ? [...this.#serverErrors] : undefined,
         collectedMs: this.#collectedMs,
         isCutShort: this.#isCutShort,
+        damagedDatabases: this.#damagedDatabases,
         error: this.#error,
       },
     }
@@ -250,14 +268,19 @@ class StateObservation implements Observation, StateComparer {
   }
 
   async #addPages(area: Area, budget: Budget): Promise<Readonly<{ isCutShort: boolean }>> {
-    const { pages, dropped, failed, tried, isCutShort } = await collectPages(this.#siteIn(area), this.#triedPaths, {
-      ...budget,
-      onlyStated: this.#scope.followsCaseAtRest,
-    })
+    const { pages, dropped, failed, serverErrors, tried, isCutShort } = await collectPages(
+      this.#siteIn(area),
+      this.#triedPaths,
+      {
+        ...budget,
+        onlyStated: this.#scope.followsCaseAtRest,
+      },
+    )
     this.#pages = [...this.#pages, ...pages]
     this.#droppedPages = [...this.#droppedPages, ...dropped]
     this.#triedPaths = tried
     for (const name of failed) this.#failedPages.add(name)
+    for (const name of serverErrors) this.#serverErrors.add(name)
     return { isCutShort }
   }
 

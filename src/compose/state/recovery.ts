@@ -10,11 +10,22 @@ import { type ComposeWorld, findContainer } from '../health.ts'
 import type { Definition } from '../load/definition.ts'
 import type { Instance } from '../topology.ts'
 import { automaticSuccession, chooseSuccessor } from './inventory.ts'
+import type { NamedData } from './expected-data.ts'
+import type { StackManifest } from './stack-manifest.ts'
 import { serverOf } from './store-mounts.ts'
 
 export interface Recovery {
-  /** Resolves once the transfers have all data, with those that failed. Absent if the runner waits for a backup. */
-  makeCurrent?(): Promise<RestEvidence['staleTransfers']>
+  /**
+   * Resolves once the transfers have all data, with those that failed. Absent if the runner waits for a backup.
+   * @param releasing runs work that needs some of the held services, or all of them
+   */
+  makeCurrent?(
+    releasing: (services: readonly string[] | 'all', work: () => Promise<void>) => Promise<void>,
+  ): Promise<RestEvidence['staleTransfers']>
+  /** Set if a step after the app's start may still restore data. */
+  readonly mayRestoreLate?: boolean
+  /** With a real backup, names what it lacks. @param manifest the first one of the case */
+  readonly findLacked?: ((manifest: StackManifest) => Promise<readonly NamedData[]>) | undefined
   /** Undefined if the loss has not displaced the holder, or nothing replaces it. */
   successorOf(holder: Instance, record: DrillRecord): Instance | undefined
   isInLostRegion(instance: Instance, record: DrillRecord): boolean
@@ -24,6 +35,30 @@ export interface Recovery {
   waitForStore?(server: Instance): Promise<void>
   /** See `RestEvidence`. */
   readonly hasMergedFiles?: boolean
+}
+
+/** See `Recovery.waitForStore`. */
+export async function waitForStore(
+  world: ComposeWorld,
+  definition: Definition,
+  instance: Instance,
+  signal: AbortSignal,
+): Promise<void> {
+  const server = serverOf(world, definition, instance)
+  if (server === undefined) return
+  const { replication } = databaseOf(server.url.scheme)
+  // A server that replays its archive already answers queries, but with earlier data.
+  const poll = async (): Promise<readonly string[]> => {
+    try {
+      await replication?.ping(server)
+      return (await replication?.refusesWrites(server)) ? ['it is still recovering'] : []
+    } catch (error) {
+      return [messageOf(error)]
+    }
+  }
+  const hasExited = async () => findContainer(await world.containers(), instance)?.state !== 'running'
+  // After a timeout, the manifest reports the server's error.
+  await waitUntil(poll, world.topology.defaults.within.steady, signal, undefined, undefined, hasExited)
 }
 
 /** The user's own restore, into the same containers or into dormant ones. */
@@ -47,22 +82,6 @@ export function restoreOf(world: ComposeWorld, definition: Definition, signal: A
       const hasDisks = faults.every(({ kind, healedNs }) => kind !== 'disk-loss' || healedNs !== null)
       return hasDisks && restores.every(({ at }) => steps.some((taken) => taken.at === at))
     },
-    async waitForStore(instance) {
-      const server = serverOf(world, definition, instance)
-      if (server === undefined) return
-      const { replication } = databaseOf(server.url.scheme)
-      // A server that replays its archive already answers queries, but with earlier data.
-      const poll = async (): Promise<readonly string[]> => {
-        try {
-          await replication?.ping(server)
-          return (await replication?.refusesWrites(server)) ? ['it is still recovering'] : []
-        } catch (error) {
-          return [messageOf(error)]
-        }
-      }
-      const hasExited = async () => findContainer(await world.containers(), instance)?.state !== 'running'
-      // After a timeout, the manifest reports the server's error.
-      await waitUntil(poll, world.topology.defaults.within.steady, signal, undefined, undefined, hasExited)
-    },
+    waitForStore: (instance) => waitForStore(world, definition, instance, signal),
   }
 }

@@ -25,5 +25,6 @@ export const database: Database = {
     hasArbiters: true,
   },
   loadDriver: async () => (await import('./driver.ts')).driver,
+  loadContents: async () => (await import('./contents.ts')).listContents,
   guarded: { load: async () => (await import('./guarded.ts')).guarded },
 }

@@ -54,7 +54,7 @@ export async function resolveSeedList(url: DatabaseUrl): Promise<DatabaseUrl> {
   return { ...url, parameters, hosts: records.map(({ name, port }) => ({ host: name, port })) }
 }
 
-function createClient(url: DatabaseUrl, address: DatabaseHost, maxPoolSize: number): MongoClient {
+export function createClient(url: DatabaseUrl, address: DatabaseHost, maxPoolSize: number): MongoClient {
   const forwarded = new URLSearchParams(
     Object.entries(url.parameters).filter(([name]) => forwardedParameter.test(name)),
   )

@@ -1,6 +1,6 @@
 // Lists the contents of a MySQL or MariaDB server from its catalog.
 import type { Contents, Definition, ListContents } from '../contents.ts'
-import { account, loadedMarker } from './replication.ts'
+import { account } from './replication.ts'
 import { normalizeAccount, splitTable, withoutComments, withoutSessionCharset } from './rewording.ts'
 import { type Query, queryOf, Session } from './session.ts'
 import { mysqlColumns } from './tables.ts'
@@ -9,7 +9,7 @@ const quoteName = (name: string): string => `\`${name.replaceAll('`', '``')}\``
 const quoteAll = (...names: readonly string[]): string => names.map(quoteName).join('.')
 
 /** The system's databases, and firedrill's own. */
-const otherSchemas = ['mysql', 'sys', 'information_schema', 'performance_schema', loadedMarker, 'firedrill_failover']
+const otherSchemas = ['mysql', 'sys', 'information_schema', 'performance_schema', 'firedrill_failover']
 const isAppSchema = (column: string): string => `${column} NOT IN ('${otherSchemas.join("', '")}')`
 /** The workload of a URL without a database of its own has its tables among the system's. */
 const isAppTable = `(${isAppSchema('table_schema')}
@@ -105,7 +105,9 @@ class Catalog {
       })
       const columns = this.#columns.get(id)?.join() ?? '1'
       this.details.push({
-        text: foreignEngines.test(engine) ? 'DO 0' : `SELECT ${columns} FROM ${id}`,
+        text: foreignEngines.test(engine)
+          ? 'DO 0'
+          : `SELECT ${columns} FROM ${id}${this.#contents.needsOneRow ? ' LIMIT 1' : ''}`,
         begin: () => {
           this.#contents.beginTable({ id, name: this.#nameOf(schema, table), unit: 'row' })
           return this.#contents.addRow

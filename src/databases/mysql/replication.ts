@@ -25,8 +25,6 @@ export const account = { user: 'firedrill_replica', password: 'Only-in-a-drill-1
 /** A database that never exists. Dropping it is still a logged write. */
 const markerDatabase = 'firedrill_marker'
 const dropMarker = `DROP DATABASE IF EXISTS ${markerDatabase}`
-/** An empty database, which the last statement of a dump creates. */
-export const loadedMarker = 'firedrill_dump_loaded'
 /** The first versions with the terms SOURCE and REPLICA. MySQL 8.4 has no others. */
 const minVersions = { MariaDB: '10.5.2', MySQL: '8.0.23' }
 const promoteWithinS = 600
@@ -113,7 +111,7 @@ const selectDiverged = "SELECT 0 /*M! OR @@gtid_binlog_state LIKE CONCAT('%-', @
 const dumpDatabases = (login: Login): readonly string[] => [
   ...chooseProgram('dump', 'mariadb-dump', 'mysqldump'),
   "sql --connect-timeout=5 -Ne 'SHOW DATABASES' |",
-  `  grep -vxE 'mysql|sys|(information|performance)_schema|${loadedMarker}' |`,
+  `  grep -vxE 'mysql|sys|(information|performance)_schema' |`,
   String.raw`  tr '\n' '\0' | xargs -0 $dump ${loginOptions(login)} ` + '\\',
   '  --loose-set-gtid-purged=OFF --single-transaction --routines --events --hex-blob \\',
   '  --add-drop-database --databases',
@@ -198,7 +196,6 @@ export const replication: Replication = {
         ...defineClient(login),
         withOutput(dumpAccounts, `>${shellQuote(file)}`),
         withOutput(dumpDatabases(login), `>>${shellQuote(file)}`),
-        `echo 'CREATE DATABASE IF NOT EXISTS ${loadedMarker};' >>${shellQuote(file)}`,
       ),
     restoration: (login, file) =>
       commandOf(
@@ -213,10 +210,6 @@ export const replication: Replication = {
         ],
         'The dump is loaded',
       ),
-    async wasLoaded(server) {
-      const count = `SELECT COUNT(*) AS markers FROM information_schema.schemata WHERE schema_name = '${loadedMarker}'`
-      return (await query(server, count))['markers'] === '1'
-    },
   },
   ping: (server) => query(server, 'SELECT 1'),
   async prepareSource(source) {

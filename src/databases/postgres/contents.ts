@@ -68,12 +68,12 @@ const origin = `CASE app.relkind WHEN 'm' THEN (SELECT system_identifier FROM pg
  * Generates the statements that print each table. The columns are sorted, because a restore may reorder inherited ones.
  * As in a dump, the table of an extension has only the rows that the extension declares as the user's.
  */
-const copyTables = String.raw`${withRelations}
+const copyTables = (limit: string): string => String.raw`${withRelations}
   SELECT format('SELECT %L', ${headingOf("'table'", 'top.id', 'top.oid::regclass', origin)}),
     CASE WHEN app.relkind = 'p' OR app.is_unreadable OR NOT app.relispopulated THEN NULL
-      WHEN app.relkind = 'r' AND coalesce(condition, '') = '' AND columns IS NOT NULL
+      WHEN app.relkind = 'r' AND concat(condition, '${limit}') = '' AND columns IS NOT NULL
         THEN format('COPY %s (%s) TO STDOUT', app.id, columns)
-      ELSE format('COPY (SELECT %s FROM ONLY %s %s) TO STDOUT', columns, app.id, condition) END
+      ELSE format('COPY (SELECT %s FROM ONLY %s %s ${limit}) TO STDOUT', columns, app.id, condition) END
   FROM app JOIN app top ON top.oid = app.root
     LEFT JOIN (SELECT unnest(extconfig), unnest(extcondition) FROM pg_extension) config (oid, condition) ON config.oid = app.oid,
     LATERAL (SELECT string_agg(quote_ident(attname), ',' ORDER BY attname) FROM pg_attribute
@@ -133,10 +133,10 @@ const printLastJob = String.raw`
   SELECT $$SELECT ${headingOf("'job'", 'extract(epoch FROM max(coalesce(end_time, start_time)))')} FROM cron.job_run_details$$
   WHERE to_regclass('cron.job_run_details') IS NOT NULL \gexec`
 
-const listRows = [
+const listRows = ({ needsOneRow }: Contents): readonly string[] => [
   printTime,
   listRelations,
-  copyTables,
+  copyTables(needsOneRow ? 'LIMIT 1' : ''),
   copyLargeObjects,
   checkSequences,
   listCounters,
@@ -227,7 +227,7 @@ async function listDatabase(server: ListedServer, database: string, qualifier: s
   })
   const dumpProgram = programIn(server, database, 'pg_dump', '--schema-only', '--create', '--lock-wait-timeout=60000')
   const dumping = readLines(server, dumpProgram)
-  await settleAllOrThrow([dumping, server.stream(psql(server, database, listRows.join('\n')), onLine)])
+  await settleAllOrThrow([dumping, server.stream(psql(server, database, listRows(contents).join('\n')), onLine)])
   defineObjects(await dumping, { name: database, qualifier, owners }, contents)
 }
 

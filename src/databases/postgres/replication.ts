@@ -19,8 +19,6 @@ import { otherDatabasesQuery } from './find-rows.ts'
 /** Without a slot, the source must keep the WAL that is written while its copy starts. */
 const keptWal = '1GB'
 const promoteWithinS = 600
-/** The marker of a loaded dump is a replication origin, because no later dump includes one. */
-const loadedMarker = 'firedrill_dump_loaded'
 /** TCP avoids the temporary, socket-only server with which the official image initializes its data. */
 export const ownHost = '127.0.0.1'
 
@@ -96,12 +94,7 @@ export const replication: Replication = {
   listOwnPaths: async (server) => linesOf(await query(server, ...listOwnPaths)),
   dumps: {
     checkRights: requireSuperuser,
-    script: (login, file) =>
-      scriptOf(
-        ...exportLogin(login, login.host),
-        `PGCONNECT_TIMEOUT=5 ${dumpTo(file)}`,
-        `echo "SELECT pg_replication_origin_create('${loadedMarker}');" >>${shellQuote(file)}`,
-      ),
+    script: (login, file) => scriptOf(...exportLogin(login, login.host), `PGCONNECT_TIMEOUT=5 ${dumpTo(file)}`),
     restoration: (login, file) =>
       commandOf(
         [
@@ -122,8 +115,6 @@ export const replication: Replication = {
         ],
         'The dump is loaded',
       ),
-    wasLoaded: async (server) =>
-      (await query(server, `SELECT count(*) FROM pg_replication_origin WHERE roname = '${loadedMarker}'`)) === '1',
   },
   ping: (server) => query(server, 'SELECT 1'),
   async prepareSource(source) {

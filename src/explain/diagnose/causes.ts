@@ -199,6 +199,9 @@ function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
       `${acknowledged} that the final read did not find. A failover empties unlogged and MEMORY tables: ${emptied}`,
     )
   if (hasRestore(outage)) return observed(`${acknowledged} that the database lacked after the restore`)
+  const { restoresBackup, laggingStores } = outage.context.record.runbook.topology
+  if (isFault(outage.incident.cause) && (restoresBackup || laggingStores?.length === 0))
+    return observed(`${acknowledged} that ${restoresBackup ? 'the restored backup' : 'the last copy'} lacked`)
   const successor = newPrimary?.service ?? former
   const isRestart = successor === former
   const own = lines.filter(({ service }) => service === successor)

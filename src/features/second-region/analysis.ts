@@ -1,7 +1,16 @@
 // Explains the moves between the regions from their recorded steps. Pure.
 import type { Analysis, AnalysisInput, AnalyzedIncident } from '#judge/measure/analysis.ts'
+import { hasTimedOut } from '#judge/measure/history/operations.ts'
 import type { PhaseEnd } from '#schema/journal/diagnosis.ts'
-import { type PlanStep, type RegionMove, type RegionResults, regionResultsSchema } from './results.ts'
+import type { Journal } from '#schema/journal/journal.ts'
+import { titleOf } from '#schema/runbook/titles.ts'
+import {
+  backupResultsSchema,
+  type PlanStep,
+  type RegionMove,
+  type RegionResults,
+  regionResultsSchema,
+} from './results.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type CommandStep, commandStep, commandStepKind, preparationPhase } from '#schema/record/timeline.ts'
 import type { SingleStep } from '#schema/runbook/runbook.ts'
@@ -12,7 +21,7 @@ import {
   type LeafStep,
   methodLeaves,
 } from '#schema/runbook/runbook-steps.ts'
-import { comparisonPhase } from './evidence.ts'
+import { comparisonPhase, regionEvidenceOf } from './evidence.ts'
 import { regionA, twinOf } from './topology.ts'
 import type { ComposeTopology } from '#compose/topology.ts'
 import { copierOf, writerOf } from './generation/generate.ts'
@@ -44,12 +53,13 @@ export interface ExecutedPart extends CommandStep {
 }
 
 /** A team may have rewritten the command, so its container shows what it is for. */
-function phaseOfScript({ topology }: Input, exec: SingleStep['exec']): string {
+function phaseOfScript({ topology, record }: Input, exec: SingleStep['exec']): string {
   const { replicated, copies, pattern } = topology.secondRegion!
   const isIn = (services: readonly string[]): boolean => services.some((name) => name === exec?.in?.split('.')[0])
   if (isIn(replicated.map(twinOf))) return pattern === 'backup' ? 'restore' : 'promotion'
   if (isIn(replicated.map(writerOf))) return 'writer endpoint'
-  return isIn(copies.map(({ service }) => twinOf(copierOf(service)))) ? 'stop copies' : 'script'
+  if (isIn(copies.map(({ service }) => twinOf(copierOf(service))))) return 'stop copies'
+  return record.runbook.backup === undefined ? 'script' : 'restore'
 }
 
 const phasesByKind: Readonly<Record<string, string>> = {
@@ -116,8 +126,8 @@ function movesOf(input: Input): readonly Move[] {
 }
 
 function phasesOf({ topology }: Input, { isToRegionA, steps }: Move): readonly PhaseEnd[] {
-  const database = topology.secondRegion!.replicated[0]!
-  const promoted = isToRegionA ? database : twinOf(database)
+  const [database] = topology.secondRegion!.replicated
+  const promoted = database === undefined || isToRegionA ? database : twinOf(database)
   const trafficIndex = steps.findIndex(({ phase }) => phase === 'traffic')
   return steps.map((step, index): PhaseEnd => {
     const isPreparation = step.kind === 'preparation'
@@ -125,7 +135,7 @@ function phasesOf({ topology }: Input, { isToRegionA, steps }: Move): readonly P
       name: step.phase,
       atMs: step.toMs,
       service: 'runbook',
-      text: isPreparation ? 'users were served, except while firedrill paused the database for a snapshot' : step.title,
+      text: isPreparation ? 'users were served, except while firedrill paused the stores for a snapshot' : step.title,
       promoted: isPromotion(step) ? promoted : undefined,
       followsTakeover: trafficIndex >= 0 && index > trafficIndex,
     }
@@ -145,8 +155,9 @@ function measureMove({ record, operations, acks, missing }: Input, move: Move): 
   const { command, incident } = move
   const t0Ms = sinceMs(record.originNs, incident.t0Ns)
   const steps = withReconnection(move, t0Ms)
-  const unsuccessfulMs = operations.flatMap(({ outcome, intendedMs }) => (outcome === 'ok' ? [] : intendedMs - t0Ms))
-  const promotionMs = t0Ms + (steps.find(isPromotion)?.fromMs ?? Infinity)
+  const failed = operations.filter(({ outcome }) => outcome !== 'ok')
+  const promotionMs =
+    t0Ms + ((steps.find(isPromotion) ?? steps.find(({ phase }) => phase === 'app start'))?.fromMs ?? Infinity)
   const before = acks.findLast(({ doneMs }) => doneMs < promotionMs)
   const after = acks.find(({ doneMs }) => doneMs >= promotionMs)
   return {
@@ -154,7 +165,12 @@ function measureMove({ record, operations, acks, missing }: Input, move: Move): 
     incident: incident.id,
     steps: steps.map(({ phase: _phase, ...step }, index) => {
       const untilMs = steps[index + 1]?.fromMs ?? step.toMs
-      const { length } = unsuccessfulMs.filter((atMs) => atMs >= step.fromMs && atMs < untilMs)
+      const { length } = failed.filter((operation) => {
+        // A request that was in flight when the app stopped has not failed because of the preparation.
+        const isStopped = command !== 'failover' && !hasTimedOut(operation, record.runbook.load.timeout)
+        const atMs = (isStopped ? operation.doneMs : operation.intendedMs) - t0Ms
+        return atMs >= step.fromMs && atMs < untilMs
+      })
       return { ...step, unsuccessful: missing === null ? length : null }
     }),
     interruptedMs: before && after && missing === null ? after.doneMs - before.doneMs : null,
@@ -171,14 +187,29 @@ export function analyzeRegions(input: Input): Analysis {
 
 export function measureRegions(input: Input): RegionResults {
   const moves = movesOf(input).map((move) => measureMove(input, move))
-  return { moves, instructions: writeInstructions(input), ...measureStandby(input) }
+  const snapshotPausesMs = input.record.evidence.snapshotPauses?.map(({ fromMs, toMs }) => Math.round(toMs - fromMs))
+  return { moves, instructions: writeInstructions(input), snapshotPausesMs, ...measureStandby(input) }
+}
+
+function measureBackup(input: Input): Journal['backup'] {
+  const { events, evidence, runbook } = input.record
+  const { backup: taken, realBackup: real } = regionEvidenceOf(evidence)
+  if (taken === undefined && real === undefined) return undefined
+  if (!runbook.case?.isAtRest) return { taken, real }
+  // The steps' own events leave out the comparisons between them.
+  const restore = failoverLeaves(runbook).flatMap(({ at, step }) => {
+    const [began, ended] = events.filter(({ detail }) => detail?.['at'] === at && 'target' in detail)
+    return began && ended ? { title: titleOf(step), ms: Math.round(sinceMs(BigInt(began.atNs), ended.atNs)) } : []
+  })
+  return { taken, real, restore }
 }
 
 export const regionResults: FeatureResults = {
-  schema: { regions: regionResultsSchema.optional() },
+  schema: { regions: regionResultsSchema.optional(), backup: backupResultsSchema.optional() },
   measure({ analysisInput: input }) {
+    if (input.topology.secondRegion === undefined) return undefined
     // The times of a case at rest include its comparisons.
-    if (input.topology.secondRegion === undefined || input.record.runbook.case?.isAtRest) return undefined
-    return { regions: measureRegions(input as Input) }
+    const regions = input.record.runbook.case?.isAtRest ? undefined : measureRegions(input as Input)
+    return { regions, backup: measureBackup(input as Input) }
   },
 }

@@ -1,7 +1,7 @@
 // The readings of the feature's observers, which a record has under `evidence.custom`.
 import { z } from 'zod'
 import type { Evidence } from '#schema/record/evidence.ts'
-import { standbyContainer } from './results.ts'
+import { backupResult, realBackup, standbyContainer } from './results.ts'
 
 /** A service of region b looked up a third party's name at some time within this period, in ms from the origin. */
 const standbyLookup = z.object({ caller: z.string(), host: z.string(), fromMs: z.number(), toMs: z.number() })
@@ -41,6 +41,8 @@ export type StandbyFailure = z.infer<typeof standbyFailure>
 const regionEvidence = z.object({
   standby: z.array(standbyContainer).readonly().optional(),
   standbyFailure: standbyFailure.optional(),
+  backup: backupResult.optional(),
+  realBackup: realBackup.optional(),
   /** Docker's name of each container, by its service, for the commands of a recovery plan. */
   containerNames: z.record(z.string(), z.string()).optional(),
   /** The state in which the latest recovery plan has left the services. Absent until one has run. */

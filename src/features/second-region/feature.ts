@@ -8,6 +8,7 @@ import { stackWithRegions } from './stack.ts'
 export const feature: Feature = {
   settings: [{ key: 'second-region', schema: secondRegionSettings, apply: withSecondRegion }],
   commands: [
+    { name: 'run', group: 'start', load: async () => (await import('./backup/option.ts')).extendRun },
     {
       name: 'plan',
       group: 'start',

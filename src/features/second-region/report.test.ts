@@ -66,6 +66,7 @@ function journalOf(pattern: RegionPattern, { traffic = requests, appState = {} }
     record: {
       originNs: 0n,
       runbook: {
+        load: { timeout: 3000 },
         method: [{ 'wait-for': { event: 'suspected' } }, { action: { kind: 'failover' } }],
         failover: [
           { hold: 5000 },
@@ -123,7 +124,7 @@ void test('a step after the end of the outage is no part of the recovery', () =>
 void test("a failback's interruption excludes the longer pause for a snapshot, which is stated apart", () =>
   assert.match(
     factOf(journalOf('pilot-light'), 'Failback')!,
-    /^The failback interrupted users for 4\.00 s, and lost no acknowledged write\. .* replicas, and 18 requests failed/,
+    /^The failback interrupted users for 4\.00 s, and lost no acknowledged write\. .* snapshots, and 18 requests failed/,
   ))
 
 void test('the latency by region is that before the fault', () =>

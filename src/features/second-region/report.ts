@@ -6,6 +6,7 @@ import { formatBytes, formatCount, formatList, formatMs } from '#schema/values.t
 import { sum } from '#util/distribution.ts'
 import type { Fact, ReportTable, Section } from '#report/content/content.ts'
 import type { FeatureReport, SummaryRow } from '#extensions/report.ts'
+import { backupRows, backupSections } from './backup/report.ts'
 import { renderRecoveryPlan } from './failover/page.ts'
 import { hasNoMeasurements } from '#report/content/scope.ts'
 import { haveWritesArrived } from '#report/content/rules.ts'
@@ -69,7 +70,7 @@ function describePlannedMove(journal: Journal, move: RegionMove): string {
   const result = `The ${command} interrupted users for ${formatMs(interruptedMs)}, and ${describeLoss(journal, move)}.`
   const paused = sum(stepsOfKind(move, 'preparation').map(({ unsuccessful }) => unsuccessful ?? 0))
   if (paused === 0) return result
-  return `${result} firedrill pauses the database to rebuild the replicas, and ${formatCount(paused, 'request')} failed during those steps.`
+  return `${result} firedrill pauses the stores for their snapshots, and ${formatCount(paused, 'request')} failed during those steps.`
 }
 
 function describeLatencies(latencies: RegionResults['latencies']): readonly string[] {
@@ -97,12 +98,17 @@ function describeBackground(services: RegionResults['background'], observedMs: n
 }
 
 function standbyFacts(results: RegionResults): readonly Fact[] {
-  const { standby, latencies } = results
+  const { standby, latencies, snapshotPausesMs } = results
   const facts: Fact[] = []
-  if (standby !== undefined) {
+  if (standby?.length) {
     const memory = formatBytes(sum(standby.map(({ memoryBytes }) => memoryBytes)))
     const text = `Region ${regionB} ran ${formatCount(standby.length, 'container')} with ${memory} of memory.`
     facts.push({ label: 'Standby', text })
+  }
+  if (snapshotPausesMs !== undefined) {
+    const times = formatCount(snapshotPausesMs.length, 'time')
+    const text = `firedrill paused the services with copied files ${times}, for at most ${formatMs(Math.max(...snapshotPausesMs))}. That is not counted as an outage.`
+    facts.push({ label: 'Snapshots', text })
   }
   const slowest = describeLatencies(latencies)
   if (slowest.length > 0) facts.push({ label: 'Latency', text: slowest.join(' ') })
@@ -201,7 +207,7 @@ function regionSections(journal: Journal): readonly Section[] {
 }
 
 export const regionReport: FeatureReport = {
-  rows: regionRows,
-  sections: regionSections,
+  rows: (journal) => [...backupRows(journal), ...regionRows(journal)],
+  sections: (journal) => [...backupSections(journal), ...regionSections(journal)],
   files: [{ name: 'recovery-plan.md', label: 'Plan', render: renderRecoveryPlan }],
 }

@@ -50,6 +50,34 @@ export type Instruction = z.infer<typeof instruction>
 export const standbyContainer = z.object({ service: z.string(), memoryBytes: z.number() })
 export type StandbyContainer = z.infer<typeof standbyContainer>
 
+const timedStep = z.object({ title: z.string(), ms: z.number(), failed: z.string().optional() })
+export type TimedStep = z.infer<typeof timedStep>
+
+/** The first backup of a drill, or the first that failed. */
+export const backupResult = z.object({
+  steps: z.array(timedStep).readonly(),
+  /** The size of the files that the team's own backup wrote to the places that survive. */
+  bytes: z.number().optional(),
+})
+export type BackupResult = z.infer<typeof backupResult>
+
+/** The backup from which a drill started, and the steps that restored it into region a. */
+export const realBackup = z.object({
+  files: z.int(),
+  bytes: z.number(),
+  /** The time from the latest change of one of its files until the drill; null if it has none. */
+  ageMs: z.number().nullable(),
+  steps: z.array(timedStep).readonly(),
+})
+export type RealBackup = z.infer<typeof realBackup>
+
+export const backupResultsSchema = z.object({
+  taken: backupResult.optional(),
+  real: realBackup.optional(),
+  /** In a case at rest, the commands of the failover. */
+  restore: z.array(timedStep).readonly().optional(),
+})
+
 /** All fields except `moves` and `instructions` describe the time before the first fault or command. */
 export const regionResultsSchema = z.object({
   moves: z.array(regionMove).readonly(),
@@ -63,6 +91,8 @@ export const regionResultsSchema = z.object({
       staleStores: z.array(z.string()).readonly(),
     })
     .optional(),
+  /** The duration of each pause in which firedrill took a snapshot of the copied files. */
+  snapshotPausesMs: z.array(z.number()).readonly().optional(),
   /** The containers that ran in the standby region. Absent if they could not be measured. */
   standby: z.array(standbyContainer).readonly().optional(),
   /** The median latency of the successful requests, by request and client area, if users are served in both regions. */
@@ -84,5 +114,6 @@ export type RegionResults = z.infer<typeof regionResultsSchema>
 declare module '#schema/journal/journal.ts' {
   interface FeatureKeys {
     regions?: RegionResults | undefined
+    backup?: z.infer<typeof backupResultsSchema> | undefined
   }
 }

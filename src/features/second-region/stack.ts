@@ -11,6 +11,7 @@ import type { Region } from '#schema/topology/sites.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import type { ReadyOptions } from '#world/deployment.ts'
 import { analyzeRegions } from './analysis.ts'
+import { backupWorks } from './backup/rule.ts'
 import { observeTransfers } from './inventory/succession.ts'
 import { RegionOperator } from './operator/operator.ts'
 import { readServingRegions } from './operator/state.ts'
@@ -74,13 +75,12 @@ export const stackWithRegions: Pick<Stack, 'name'> & Partial<Stack<ComposeTopolo
     if (world.topology.secondRegion === undefined) return
     await new RegionOperator(world, await reloadDefinition(world.topology), listener).createStandby()
   },
-  async flushTransfers(world, signal) {
-    if (world.topology.secondRegion === undefined) return false
-    const operator = new RegionOperator(world, await reloadDefinition(world.topology), { signal, report: () => {} })
-    return (await operator.makeStandbyCurrent()).length === 0
-  },
-  observers: [{ start: observeStandby }, { start: observeTakeover }, { start: observeTransfers }],
-  rules: [planWorks, standbyStarts, standbyIdle],
+  observers: [
+    { start: observeStandby },
+    { start: observeTakeover },
+    { start: observeTransfers, preparesWorld: ({ topology }) => topology.hasRealData === true },
+  ],
+  rules: [backupWorks, planWorks, standbyStarts, standbyIdle],
   analyze: analyzeRegions,
   notCovered: (topology, services) =>
     topology.secondRegion

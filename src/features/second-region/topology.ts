@@ -29,12 +29,18 @@ export interface StoreLogin {
 /** A generated second region. Its services are named as in the user's compose file. */
 export interface SecondRegion {
   readonly pattern: RegionPattern
-  /** The stores that have a replica or, in the pattern `backup`, a dump. The first is the app's database. */
+  /** The stores that have a replica or, in the pattern `backup`, a dump. The first, if any, is the app's database. */
   readonly replicated: readonly string[]
   /** The administrator of each of those stores, for the commands of the recovery plan. */
   readonly logins: Readonly<Record<string, StoreLogin>>
   readonly copies: readonly CopiedPath[]
-  /** The time between two copies or dumps. */
+  /** The path at which every service mounts the volume for the team's backups. */
+  readonly backups?: string | undefined
+  /** The services in which the user's own file mounts that folder for writing. */
+  readonly backupWriters?: readonly string[] | undefined
+  /** The folder on this machine with a real backup. */
+  readonly fromBackup?: string | undefined
+  /** The time between two copies or backups. */
   readonly intervalMs: number
   /** The services that exist only in region a, and serve both regions. */
   readonly firstRegionOnly: readonly string[]

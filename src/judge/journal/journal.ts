@@ -69,6 +69,7 @@ function journalOf(drill: Drill, extensions: JudgeExtensions): Journal {
     ...reportDetails(drill, reasons),
     largestStoreBytes: record.evidence.largestStoreBytes ?? 0,
   }
+  if (record.evidence.realBackupBytes !== undefined) journal.realBackupBytes = record.evidence.realBackupBytes
   if (context.tables !== undefined)
     journal.keyTables = {
       verified: context.tables.verified.map(({ name }) => name),

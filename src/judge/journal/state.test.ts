@@ -45,7 +45,7 @@ test('the table begins with the losses, and says if a folder had too many files'
       'app:/mail | lost | None | 3 of its newest 3 files stayed behind, such as ‹/mail/inbox›',
       'app:/static | unverified | None | nothing was lost in the drill, but nothing shows that new data would be transferred',
       'db | verified | Replicated continuously | it has every acknowledged write',
-      'app:/data/uploads | verified | Copied every 10 s | 3 of 4 files arrived; those after the last copy are lost',
+      'app:/data/uploads | verified | Copied every 10 s | 3 of 4 files arrived; changes after the last copy are lost',
     ],
   )
 })

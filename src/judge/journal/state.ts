@@ -2,6 +2,7 @@
 import type { StateReport, StateRow } from '#schema/journal/state.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
 import type { Drill } from '../measure/measure.ts'
+import { reasonForAccepting } from '../measure/state/accepted-parts.ts'
 import { openPartsOf, type Part, takeInventory } from '../measure/state/inventory.ts'
 import { formatBlock } from '../measure/state/plan.ts'
 import { findUnprovenWorkers } from '../measure/state/worker-proof.ts'
@@ -23,24 +24,30 @@ function describeKind({ kind, product, isDatabase, isDefinition, place }: Part['
   return product === undefined ? name : `${name} (${product})`
 }
 
-const periodicMethods = { copy: 'Copied', dump: 'Backed up' } as const
+const periodicMethods = { copy: 'Copied', dump: 'Backed up', backup: 'Backed up' } as const
 const takeoverVerbs = { dump: 'restored', replica: 'promoted' } as const
 
-function describeTransfer({ holder, successor, transfer }: StateItem): string {
+function describeTransfer({ holder, successor, transfer, place }: StateItem): string {
   if (successor === null || transfer?.method === 'none') return 'None'
   if (successor === holder) return 'Your restore'
   if (transfer === undefined) return `${successor} takes over`
   if (transfer.method === 'replica') return 'Replicated continuously'
+  if (transfer.method === 'backup' && transfer.isOwn) return place === 'output' ? 'None' : 'Your backup and restore'
   return `${periodicMethods[transfer.method]} every ${transfer.intervalMs / 1000} s`
 }
 
 function describeTakeover(parts: readonly Part[]): string | undefined {
   const database = parts.find(({ item }) => item.isDatabase)
   const transfer = database?.item.transfer
+  if (transfer?.method === 'backup' && database!.state === 'verified')
+    return `${database!.location} was restored in region ${transfer.region}`
   const isStoreTransfer = transfer?.method === 'replica' || transfer?.method === 'dump'
   if (!isStoreTransfer || !transfer.hasTakenOver) return undefined
   return `${database!.location} was ${takeoverVerbs[transfer.method]} in region ${transfer.region}`
 }
+
+const isLagging = ({ item, state }: Part): boolean =>
+  state !== 'accepted' && !item.isDatabase && ['copy', 'backup'].includes(item.transfer?.method ?? '')
 
 export function stateReportOf(drill: Drill): StateReport | undefined {
   const { moves, context, analysis } = drill
@@ -58,7 +65,9 @@ export function stateReportOf(drill: Drill): StateReport | undefined {
     transfer: describeTransfer(part.item),
     state: part.state,
     evidence: part.evidence,
+    reason: part.state === 'accepted' ? reasonForAccepting(part.item, topology) : undefined,
     missingStep: hasFailedCommand ? undefined : part.missingStep,
+    isLagging: isLagging(part) || undefined,
     isOpen: open.includes(part),
   })
   return {

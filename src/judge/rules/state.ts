@@ -13,6 +13,7 @@ import { quoteOutput } from '#util/quoted-output.ts'
 import type { Drill } from '../measure/measure.ts'
 import type { JudgedPage } from '../measure/pages/after-move.ts'
 import { isSpoiled, quotationOf } from '../measure/pages/compare.ts'
+import { reasonForAccepting } from '../measure/state/accepted-parts.ts'
 import { openPartsOf, type Part, takeInventory } from '../measure/state/inventory.ts'
 import type { Move } from '../measure/state/state.ts'
 import { fail, type Outcome, pass, passUnless, type Rule, unknown } from './rule.ts'
@@ -88,7 +89,7 @@ function judgeCrawl(dropped: readonly DroppedPage[] = []): Outcome | null {
 function findProblems(drill: Drill): readonly Outcome[] {
   const { moves, context } = drill
   const { runbook, evidence, steps, interruption } = context.record
-  const { error, droppedPages } = evidence.appState!
+  const { error, droppedPages, serverErrorPages = [] } = evidence.appState!
   const outcomes = moves
     .filter(({ isServing }) => isServing || !expectsFinalOutage(runbook))
     .map((move) => judgeMove(move, drill))
@@ -96,6 +97,12 @@ function findProblems(drill: Drill): readonly Outcome[] {
   const first =
     outcomes.find((outcome) => outcome?.status === 'fail') ?? outcomes.find(Boolean) ?? judgeCrawl(droppedPages)
   if (first) return [first]
+  if (serverErrorPages.length > 0)
+    return [
+      unknown(
+        `${formatCount(serverErrorPages.length, 'page')} had a server error on the real backup, even before the loss, such as ${quoteOutput(serverErrorPages[0]!)}. If that is normal in a drill, list it under \`accept.pages\``,
+      ),
+    ]
   if (error !== undefined) return [unknown(`the pages could not be compared: ${error}`)]
   // The rules about outages judge an app that does not work at the end.
   const compared = moves.filter((move) => move.isConclusive || move === moves.at(-1))
@@ -204,8 +211,14 @@ const partsSurvive: Rule = {
     if (verified.length + accepted.length < parts.length)
       return { status: 'not-applicable', reason: 'other rules judge the parts that were not verified' }
     const count = `${verified.length} of ${formatCount(parts.length, 'part')} ${wasOrWere(verified.length)} verified`
+    const names = accepted.map(({ location, item }) => {
+      const reason = reasonForAccepting(item, drill.context.record.runbook.topology)
+      return reason === undefined ? location : `${location} (${reason})`
+    })
     const summary =
-      accepted.length === 0 ? count : `${count}, and the topology accepts the loss of ${nameAll(itemsOf(accepted))}`
+      accepted.length === 0
+        ? count
+        : `${count}, and the topology accepts the loss of ${formatFirstFew(names, maxNamed)}`
     const { evidence } = drill.context.record
     return pass(
       [summary, ...describeUncomparedRows(evidence.appState!), ...describeRecomputedViews(evidence)].join('. '),

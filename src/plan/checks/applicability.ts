@@ -7,6 +7,7 @@ import { anomalyKindsOf } from '#schema/journal/consistency.ts'
 import { messageAnomalyKinds } from '#schema/journal/delivery.ts'
 import {
   allLeaves,
+  isInRecoveryPlan,
   type LeafStep,
   mayDisturb,
   type Path,
@@ -39,7 +40,7 @@ const writeObjectives: readonly Name[] = [
 /** Whether RTO is measured from this step. Background faults are excluded, and a failback has separate metrics. */
 export function disturbs(leaf: LeafStep): boolean {
   const { fault, action, exec, http, fence, manual } = leaf.step
-  if (leaf.path[0] === 'failover') return false
+  if (isInRecoveryPlan(leaf)) return false
   return (
     (exec ?? http ?? fence ?? manual) !== undefined ||
     (leaf.path[0] === 'method' && trafficCommandOf(leaf.step) !== undefined) ||

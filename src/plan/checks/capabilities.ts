@@ -163,6 +163,12 @@ export function capabilityProblems(
       atKey: true,
       message: 'only a generated second region fails over by these steps. Move them to the method.',
     })
+  if (runbook.backup !== undefined && !topology.restoresBackup)
+    problems.push({
+      path: ['backup'],
+      atKey: true,
+      message: 'only the pattern backup runs these steps. Add "second-region: { pattern: backup }" to the topology.',
+    })
   const { rateLimit } = topology
   if (rateLimit && Math.max(load.rate, load.ramp?.from ?? 0) > rateLimit.maxLoad)
     problems.push({

@@ -6,6 +6,7 @@ import { expectedOperations } from '#schema/runbook/runbook-load.ts'
 import { formatExactMs, formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#schema/values.ts'
 import {
   allLeaves,
+  isInRecoveryPlan,
   leadingLeaves,
   type LeafStep,
   mayDisturb,
@@ -210,7 +211,7 @@ function minSufficientRate(suffices: (rate: number) => boolean, max: number): nu
  */
 function recoveryWindowProblems(runbook: Runbook): readonly Problem[] {
   if (runbook.objectives.rto === undefined) return []
-  const leaves = allLeaves(runbook).filter(({ path }) => path[0] !== 'failover')
+  const leaves = allLeaves(runbook).filter((leaf) => !isInRecoveryPlan(leaf))
   const isScript = ({ step }: LeafStep) => (step.exec ?? step.http) && !step.exec?.['loses-host']
   const last = leaves.findLast((leaf) => disturbs(leaf) && !isScript(leaf))
   if (last === undefined) return []

@@ -4,7 +4,7 @@ import { describeStack } from '#extensions/registry.ts'
 import { claimOn } from '#schema/faults/claims.ts'
 import { isPermanent } from '#schema/faults/faults.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
-import { allLeaves, type LeafStep, precedes } from '#schema/runbook/runbook-steps.ts'
+import { allLeaves, isInRecoveryPlan, type LeafStep, precedes } from '#schema/runbook/runbook-steps.ts'
 import { targetName } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { dormantServicesOf, listServices } from '#world/registry.ts'
@@ -35,7 +35,7 @@ function execProblem(runbook: Runbook, leaves: readonly LeafStep[], leaf: LeafSt
       return null
     return 'every member has lost its data. Add "restore: true" to the step that restores it, or "restore: false" here.'
   }
-  if (leaf.path[0] === 'failover') return 'a failover measures its own restore. Remove "restore".'
+  if (isInRecoveryPlan(leaf)) return 'a failover measures its own restore. Remove "restore".'
   if (isRollback) return 'a restore in the rollback is not measured. Move this step to the method.'
   if (describeStack(topology).isAvailabilityOnly || load.reads === 1 || load.workload !== 'set')
     return 'a restore is verified with unique keys. Use the set workload, with requests that write.'

@@ -17,6 +17,8 @@ import {
 export const restCaseName = 'at-rest'
 export const loadCaseName = 'under-load'
 
+const withoutAccount = "the workload's account does not exist in the real backup"
+
 /** The events that only the load's operations can show. */
 const loadEvents: readonly unknown[] = ['steady', 'write-acked', 'failover-complete']
 
@@ -41,7 +43,7 @@ export function withCaseAtRest(runbook: Runbook): Runbook {
   const allSteps = { firstStep: 0, stepCount: runbook.method.length, isSelected: true }
   const cases = [
     { name: restCaseName, isAtRest: true as const, ...allSteps },
-    { name: loadCaseName, ...allSteps },
+    { name: loadCaseName, ...allSteps, ...(runbook.topology.lacksAccount && { skipped: withoutAccount }) },
   ]
   return { ...runbook, cases }
 }

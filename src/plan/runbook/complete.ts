@@ -10,7 +10,13 @@ import {
   type Step,
 } from '#schema/runbook/runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
-import { failbackSkipped, findSkippedDisturbance, mapLeaves, type Path } from '#schema/runbook/runbook-steps.ts'
+import {
+  failbackImpossible,
+  failbackSkipped,
+  findSkippedDisturbance,
+  mapLeaves,
+  type Path,
+} from '#schema/runbook/runbook-steps.ts'
 import type { Problem } from '#schema/problem.ts'
 import { unsupportedInStep } from '../checks/capabilities.ts'
 import { withAdjustableLoad } from '../load/fit-load.ts'
@@ -66,19 +72,17 @@ function skipFollowUps(method: readonly Step[]): Step[] {
 }
 
 /** Skips each failback, and the waits directly after it, which would only observe its effect. */
-function skipFailbacks(steps: readonly Step[]): Step[] {
+function skipFailbacks(steps: readonly Step[], reason: string): Step[] {
+  const skipInBranch = (branch: SingleStep | SingleStep[]): SingleStep | SingleStep[] =>
+    Array.isArray(branch) ? skipFailbacks(branch, reason) : skipFailbacks([branch], reason)[0]!
   let followsFailback = false
   return steps.map((step) => {
     const isWait = (step.hold ?? step['wait-for']) !== undefined
     followsFailback = step.action?.kind === 'failback' || (followsFailback && isWait)
-    if (followsFailback) return { skipped: failbackSkipped, ...step }
+    if (followsFailback) return { skipped: reason, ...step }
     if (step.parallel === undefined) return step
     return { ...step, parallel: step.parallel.map(skipInBranch) }
   })
-}
-
-function skipInBranch(branch: SingleStep | SingleStep[]): SingleStep | SingleStep[] {
-  return Array.isArray(branch) ? skipFailbacks(branch) : skipFailbacks([branch])[0]!
 }
 
 /**
@@ -110,7 +114,8 @@ export function completeRunbook(
   }
   const completeSteps = (steps: readonly FileStep[]): Step[] => {
     const complete = steps.map((step) => completeStep(step))
-    return context.skipFailback ? skipFailbacks(complete) : complete
+    if (file.backup !== undefined) return skipFailbacks(complete, failbackImpossible)
+    return context.skipFailback ? skipFailbacks(complete, failbackSkipped) : complete
   }
   const lists = methodsOf(file)
   const completed = lists.map(({ steps }) => {

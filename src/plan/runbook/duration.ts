@@ -54,6 +54,7 @@ export function durationOf(runbook: Runbook): { readonly minMs: number; readonly
   const steps = drills.flatMap((drill) => [
     { hold: backupWaitMs(drill) },
     ...drill.method,
+    ...(drill.backup ?? []),
     ...(drill.failover ?? []),
     ...drill.rollback,
   ])

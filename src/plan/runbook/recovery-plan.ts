@@ -1,10 +1,12 @@
 // Adds a project's recovery plan to a runbook that fails over. It edits the syntax tree, so errors keep their line numbers.
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
-import { type Document, isMap, LineCounter, visit } from 'yaml'
+import { isDeepStrictEqual } from 'node:util'
+import { type Document, isMap, LineCounter, parse, visit } from 'yaml'
 import { recoveryPlanOf } from '#extensions/registry.ts'
 import { toPrintable } from '#schema/names.ts'
 import type { Problem } from '#schema/problem.ts'
+import { isInRecoveryPlan } from '#schema/runbook/runbook-steps.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { formatLocation } from '../files/locations.ts'
@@ -14,7 +16,7 @@ import { readYaml } from '../files/read-yaml.ts'
 
 export const recoveryPlanName = 'recovery-plan.yaml'
 export const recoveryPlanNames = [recoveryPlanName, 'recovery-plan.yml']
-const planKeys = ['title', 'description', 'parameters', 'failover']
+const planKeys = ['title', 'description', 'parameters', 'backup', 'failover']
 
 /** The parameter that every generated plan declares. */
 export const decisionParameter = { default: '5s', description: 'The assumed time to decide on the failover.' }
@@ -79,6 +81,10 @@ export function addRecoveryPlan(
       `${shown}: a recovery plan has its steps under "failover", and no keys other than ${planKeys.join(', ')}.`,
     ])
   runbook.set('failover', plan.get('failover', true))
+  // The stack takes the generated backup without being told.
+  const backupOf = (contents: unknown): unknown => (contents as { backup?: unknown }).backup
+  const hasOwnBackup = plan.has('backup') && !isDeepStrictEqual(backupOf(plan.toJS()), backupOf(parse(generated)))
+  if (hasOwnBackup) runbook.set('backup', plan.get('backup', true))
   const declared = plan.get('parameters', true)
   if (declared !== undefined && !isMap(declared))
     throw new RunbookInvalid([`${shown}: "parameters" must be a mapping, such as { decision: 60s }.`])
@@ -87,7 +93,8 @@ export function addRecoveryPlan(
   for (const pair of added) runbook.addIn(['parameters'], pair)
   return (problem) => {
     const [block, name] = problem.path
-    const isInPlan = block === 'failover' || (block === 'parameters' && added.some(({ key }) => String(key) === name))
+    const isInPlan =
+      isInRecoveryPlan(problem) || (block === 'parameters' && added.some(({ key }) => String(key) === name))
     return isInPlan ? formatLocation(shown, plan, lineCounter, problem) : undefined
   }
 }

@@ -12,7 +12,7 @@ import { didYouMean } from '#util/did-you-mean.ts'
 import { memoize } from '#util/memoize.ts'
 import type { FaultSpec } from '#schema/faults/faults.ts'
 import { faultSchema } from '#chaos/fault-schema.ts'
-import { allLeaves, formatPath, type Path } from '#schema/runbook/runbook-steps.ts'
+import { allLeaves, isInRecoveryPlan, formatPath, type Path } from '#schema/runbook/runbook-steps.ts'
 import { checkout } from '#world/host/checkout.ts'
 import type { Problem } from '#schema/problem.ts'
 import { semanticProblems } from '../checks/semantics.ts'
@@ -277,7 +277,7 @@ function parseWithLocations(
       const line = `${placeOf(problem, topologySources)}: ${formatProblem(problem)}${from}`
       const stater = optionBehind(problem, topologySources ?? new Map())
       if (stater !== undefined) return stater === '--set' ? line : (topologySource?.describe(problem) ?? line)
-      return drill === undefined || isAtOption || problem.path[0] === 'failover'
+      return drill === undefined || isAtOption || isInRecoveryPlan(problem)
         ? line
         : describeInDrill(drill, problem, template, line)
     }),

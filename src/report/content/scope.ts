@@ -5,7 +5,7 @@ import { nameOfStore } from '#schema/faults/database-failover.ts'
 import { availableNsOf, type CaseResult, dataSetJournals, isMainFault, type Journal } from '#schema/journal/journal.ts'
 import { hasStatus, type RuleResult } from '#schema/journal/rules.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { failbackSkipped } from '#schema/runbook/runbook-steps.ts'
+import { failbackImpossible, failbackSkipped } from '#schema/runbook/runbook-steps.ts'
 import { formatBytes, formatCount, formatFirstFew, formatList, formatMs, itOrThem, wasOrWere } from '#schema/values.ts'
 import { sum } from '#util/distribution.ts'
 import { firedrill } from '#world/host/checkout.ts'
@@ -219,6 +219,8 @@ function longestFaultMs({ faults, loadNs }: Journal): number {
 function describeScope(...drills: readonly Journal[]): string | null {
   const journals = drills.flatMap(caseJournals).flatMap(dataSetJournals)
   if (journals.length === 0 || drills.some(({ verdict }) => verdict !== 'pass')) return null
+  if (journals.some(({ topology }) => topology.lacksAccount))
+    return 'The data was compared at rest. The pages, the RTO and the RPO were not tested, because no account is stated.'
   if (journals.every(({ isAtRest }) => isAtRest)) return 'The data and the pages were compared at rest, without load.'
   const clients = journals.flatMap((journal) => Object.values(journal.clients))
   const hasReads = clients.some(({ read }) => read.healthyMedianMs !== null)
@@ -235,8 +237,9 @@ function describeScope(...drills: readonly Journal[]): string | null {
   if (bytes > 0) clauses.push(`the largest store had ${formatBytes(bytes)} on disk`)
   const last = clauses.pop()
   const sentences = [clauses.length === 0 ? `${last}.` : `${clauses.join(', ')}, and ${last}.`]
-  if (journals.some(({ steps }) => steps.some(({ skipped }) => skipped === failbackSkipped)))
-    sentences.push(`The failback was not tested, because ${failbackSkipped}.`)
+  for (const reason of [failbackSkipped, failbackImpossible])
+    if (journals.some(({ steps }) => steps.some(({ skipped }) => skipped === reason)))
+      sentences.push(`The failback was not tested, because ${reason}.`)
   if (journals.some(lacksComparison)) sentences.push('Rows other than those of the load were not compared.')
   const lacksUpdates = hasWrites && journals.every((journal) => journal.stack.writeHosts && !journal.updateCount)
   if (lacksUpdates) sentences.push('Updates were not tested, so a stale cache would go unnoticed.')

@@ -20,7 +20,7 @@ export function stateTable({ state }: Journal): ReportTable {
     rows: (state?.rows ?? []).map((row) => [
       row.location,
       { status: statuses[row.state], text: row.state },
-      toSentence(row.evidence),
+      toSentence(row.evidence) + (row.reason === undefined ? '' : ` Accepted because: ${row.reason}`),
       row.kind,
       row.transfer,
     ]),
@@ -40,8 +40,16 @@ export function brokenPagesTable({ state }: Journal): ReportTable {
   }
 }
 
+/** Whether the database has every lost write, so that only another store lacks them. */
+export function isLostElsewhere({ rpo }: Journal): boolean {
+  const [loss] = Object.values(rpo)
+  return loss?.incomplete !== undefined && loss.incomplete.count === loss.lostCount
+}
+
 /** The label of a rule in a summary. A rule about the app's state is labeled with what it checks, such as `pages`. */
-export function labelOfRule({ state }: Journal, id: string): string {
+export function labelOfRule(journal: Journal, id: string): string {
   const { metric, label = id } = presentationOf({ id })
-  return metric === 'data-loss' && state?.takeover !== undefined ? 'database' : label
+  return metric === 'data-loss' && journal.state?.takeover !== undefined && !isLostElsewhere(journal)
+    ? 'database'
+    : label
 }

@@ -7,7 +7,7 @@ import { describeCopyAge, describeResolution, noLoss, rpo as rpoObjective } from
 import type { Problems } from '#judge/rules/presentation.ts'
 import { dataSetJournals, type Journal, type StoreLoss } from '#schema/journal/journal.ts'
 import { type RuleResult, type RuleStatus, withholdsPass } from '#schema/journal/rules.ts'
-import { formatCount, formatList, formatMs, wasOrWere } from '#schema/values.ts'
+import { formatCount, formatFirstFew, formatList, formatMs, wasOrWere } from '#schema/values.ts'
 import { rto as rtoObjective } from '#judge/rules/objectives/recovery.ts'
 import { formatMetric, notApplicable, storeLosses } from '../format/format-metrics.ts'
 import { conflictCaveat } from './consistency.ts'
@@ -24,6 +24,7 @@ import {
   resultsAbout,
 } from './rules.ts'
 import { stoppingRuleOf } from './scope.ts'
+import { isLostElsewhere } from './state.ts'
 
 export interface Statement {
   /** The rule's ID. */
@@ -86,11 +87,18 @@ function describeLostProbes(lostCount: number, probeCount = 0): string {
   return `, and ${subject} ${writes} that firedrill sent around the fault`
 }
 
-function describeIncomplete({ lostCount, incomplete }: StoreLoss): string {
+/** If a read path lacks writes that the database has, the copied and the restored folders are the data that lags. */
+function describeLaggingParts({ state }: Journal, places: readonly string[]): string {
+  const lagging = (state?.rows ?? []).filter(({ isLagging }) => isLagging).map(({ location }) => location)
+  if (lagging.length === 0 || lagging.some((location) => places.includes(location))) return ''
+  return `. The database has them, but the data of ${formatFirstFew(lagging, 3)} is older`
+}
+
+function describeIncomplete(journal: Journal, { lostCount, incomplete }: StoreLoss): string {
   if (incomplete === undefined) return ''
   const all = lostCount === 1 ? 'it' : 'they'
   const subject = incomplete.count === lostCount ? all : `${incomplete.count} of them`
-  return `; ${subject} ${wasOrWere(incomplete.count)} lost only from ${formatList(incomplete.places, 'disjunction')}`
+  return `; ${subject} ${wasOrWere(incomplete.count)} lost only from ${formatList(incomplete.places, 'disjunction')}${describeLaggingParts(journal, incomplete.places)}`
 }
 
 /** Describes a loss of zero. It says that no write was lost only if every write has arrived at all its places. */
@@ -111,12 +119,13 @@ function describeLoss(journal: Journal): string {
     const window = loss.windowMs === null ? '' : `, spanning a period of ${formatLossWindow(loss)}`
     const probes = describeLostProbes(loss.lostCount, loss.lostProbeCount)
     const count = `${formatCount(loss.lostCount, 'acknowledged write')} ${wasOrWere(loss.lostCount)} lost`
-    return `${count}${store}${window}${probes}${describeIncomplete(loss)}`
+    return `${count}${store}${window}${probes}${describeIncomplete(journal, loss)}`
   })
   const isUnverified = losses.some(({ name }) => journal.unverified?.[`rpo.${name}.lostCount`])
   const { copyAgeMs, incomplete } = losses[0] ?? {}
   const copies = copyAgeMs === undefined || incomplete !== undefined ? '' : `; ${describeCopyAge(copyAgeMs)}`
-  const takeover = journal.state?.takeover === undefined ? '' : `${journal.state.takeover}, and `
+  const takeover =
+    journal.state?.takeover === undefined || isLostElsewhere(journal) ? '' : `${journal.state.takeover}, and `
   return `${takeover}${parts.join('; ') || describeIntact(journal)}${isUnverified ? ' (unverified)' : ''}${copies}${conflictCaveat(journal)}`
 }
 

@@ -17,7 +17,8 @@ export const rest: Stage = (run, { interruptions }) => {
     async setUp() {
       // The state observer pauses the apps.
       cleanup.use(steps.liveFaults.expectStops(collector.clock))
-      await Promise.all(collector.loads.map((load) => load.writeMarkers(drill)))
+      if (!options.world.topology.lacksAccount)
+        await Promise.all(collector.loads.map((load) => load.writeMarkers(drill)))
     },
     async tearDown() {
       using _stops = cleanup

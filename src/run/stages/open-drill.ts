@@ -8,6 +8,7 @@ import {
   redactRunbook,
   runbookRedactor,
 } from '#evidence/redaction.ts'
+import { withholdingText } from '#evidence/withheld-text.ts'
 import type { Observation } from '#extensions/observer.ts'
 import { alsoShown } from '#extensions/progress.ts'
 import { Collector } from '#observe/collector.ts'
@@ -67,7 +68,12 @@ export async function openDrill(options: DrillOptions, readiness: Readiness): Pr
     originNs,
     hadLeftoverState,
   }
-  const collector = new Collector(world, parts, alsoShown(folder.files, progress.display), redact)
+  const collector = new Collector(
+    world,
+    parts,
+    alsoShown(withholdingText(folder.files, runbook), progress.display),
+    redact,
+  )
   const { clocks, dataSets: baselines } = readiness
   const run = withSteps({ options, drill, header, folder, live, collector, clocks, baselines }, redact)
   return {

@@ -1,19 +1,14 @@
 // Judges the record, writes the drill's files and publishes the verdict.
 import { join } from 'node:path'
 import { restoreLineFiles, writeLines } from '#evidence/drill-folder.ts'
+import { withholdText } from '#evidence/withheld-text.ts'
 import { diagnoseWithProducts } from '#explain/products/products.ts'
 import { judgeExtensionsOf, registeredFeatures } from '#extensions/registry.ts'
 import { journalOfHistories } from '#judge/journal/journal.ts'
 import { withExplanations } from '#judge/journal/results.ts'
 import { auditOperations } from '#judge/measure/history/collection.ts'
 import { buildHistory } from '#judge/measure/history/history.ts'
-import {
-  type DataSetRecord,
-  type DrillRecord,
-  recordOfDataSet,
-  type SharedRecord,
-  splitByDataSet,
-} from '#judge/measure/record.ts'
+import { type DataSetRecord, recordOfDataSet, type SharedRecord, splitByDataSet } from '#judge/measure/record.ts'
 import { sharedEvidence } from '#judge/measure/workloads/workloads.ts'
 import { withClientFacts } from '#observe/services/client-facts.ts'
 import { allDataSetRows } from '#report/content/data-set-rows.ts'
@@ -58,10 +53,10 @@ async function writeResults(
     const linearizability = await checkLinearizability(porcupine, sharedEvidence(view, auditOperations(view)), page)
     return { ...record, linearizability }
   })
-  const observed: DrillRecord = { ...shared, ...first!, otherDataSets }
+  const observed = withholdText({ ...shared, ...first!, otherDataSets })
   const histories = splitByDataSet(observed).map(buildHistory)
   const judged = journalOfHistories(histories, judgeExtensionsOf(world.topology), diagnoseWithProducts)
-  const record = await withClientFacts(world, observed, judged)
+  const record = world.topology.withholdsText ? observed : await withClientFacts(world, observed, judged)
   const journal = withExplanations(judged, record, registeredFeatures())
   if (histories.some(({ anomalies }) => anomalies)) {
     const lines = histories.flatMap(({ anomalies, record: { dataSet } }) =>

@@ -12,6 +12,7 @@ import { formatList, formatMs } from '#schema/values.ts'
 import { type Chooser, createChoosers, resolveService } from '#plan/runbook/role-targets.ts'
 import { readRoles, stackOfWorld } from '#extensions/registry.ts'
 import type { ExecSpec, HttpSpec, StartSpec } from '#schema/runbook/custom-steps.ts'
+import type { SingleStep } from '#schema/runbook/runbook.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { type HttpResponse, sendHttpRequest } from '#util/http.ts'
@@ -82,10 +83,19 @@ export async function findContainer({ world, choose }: TargetScope, name: string
   return named ?? resolveService(topology, name, await readRoles(world), choose)
 }
 
+/** The tools of the team's own backup and restore. */
+export interface ExecTools {
+  /** Further variables for a command on the host. */
+  readonly variables?: Readonly<Record<string, string>> | undefined
+  /** Whether the command runs in a temporary copy of a container that is not running. */
+  readonly mayUseCopy?: boolean | undefined
+}
+
 /** @throws TargetUnresolved */
 export async function prepareExec(
   scope: TargetScope,
   { command, in: name, within, expect, restore }: ExecSpec,
+  { variables: added, mayUseCopy = restore }: ExecTools = {},
 ): Promise<CustomStep> {
   const argv = typeof command === 'string' ? ['sh', '-c', command] : command
   const container = name === undefined ? null : await findContainer(scope, name)
@@ -95,8 +105,10 @@ export async function prepareExec(
     FIREDRILL_WORLD: scope.world.name,
     FIREDRILL_PRIMARY: primary?.service ?? '',
     FIREDRILL_PRIMARY_REGION: primary?.site ?? '',
+    ...added,
   }
-  const needsCopy = restore && container !== null && (await checkContainersRunning(scope.world, [container])) !== null
+  const needsCopy =
+    mayUseCopy && container !== null && (await checkContainersRunning(scope.world, [container])) !== null
   const runIn = (target: Target, signal: AbortSignal) =>
     needsCopy
       ? containersOf(scope).execInCopy(target, argv, within, signal)
@@ -199,6 +211,16 @@ export async function prepareHttp(scope: TargetScope, spec: HttpSpec): Promise<C
     return checkResponse(response, spec.expect)
   }
   return { target, withinMs: spec.within, run }
+}
+
+/** Prepares an `exec`, an `http` or a `start`. @throws TargetUnresolved */
+export function prepareCustomStep(
+  scope: TargetScope,
+  { exec, http, start }: SingleStep,
+  tools?: ExecTools,
+): Promise<CustomStep> {
+  if (exec !== undefined) return prepareExec(scope, exec, tools)
+  return start === undefined ? prepareHttp(scope, http!) : prepareStart(scope, start)
 }
 
 /**

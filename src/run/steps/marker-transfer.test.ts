@@ -1,27 +1,23 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
 import { transferMarkers } from './marker-transfer.ts'
 
 async function transfer(rpo: number, flushTransfers: () => Promise<boolean>) {
-  Object.assign(plainStack, { flushTransfers })
   const titles: string[] = []
   const evidence: Evidence = {}
   const topology = { ...plainTopology, hasManualFailover: true, backupWithinMs: 15_000 }
   const context = {
     world: createFakeWorld(plainTopology),
     runbook: { topology, objectives: { rpo }, method: [] },
-    collector: {},
+    observations: [{}, { flushTransfers }],
     progress: {
       step: (title: string, work: () => unknown) => (titles.push(title), title.startsWith('Wait') || work()),
     },
   }
-  const steps = { judge: { evidence }, liveFaults: { expectStops: () => new DisposableStack() } }
-  await transferMarkers(context as never, steps, new AbortController().signal).finally(
-    () => delete plainStack.flushTransfers,
-  )
+  await transferMarkers(context as never, { judge: { evidence } }, new AbortController().signal)
   return [...titles, evidence.haveMarkersArrived]
 }
 

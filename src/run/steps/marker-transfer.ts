@@ -1,18 +1,14 @@
 // Lets the marker keys reach the backup or the standby before the first fault, because no RPO allows their loss.
-import { stackOfWorld } from '#extensions/registry.ts'
-import { policy } from '#judge/policy.ts'
 import { backupWaitMs } from '#plan/runbook/duration.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
 import { pause, throwIfInterrupted } from '#util/wait.ts'
 import type { LiveJudge } from '../live/live-judge.ts'
-import type { LiveFaults } from './live-faults.ts'
 import type { StepsContext } from './steps-context.ts'
 
 interface Steps {
   readonly judge: Pick<LiveJudge, 'evidence'>
-  readonly liveFaults: Pick<LiveFaults, 'expectStops'>
 }
 
 /**
@@ -26,16 +22,11 @@ export function mayFlushTransfers(runbook: Runbook): boolean {
   return hasManualFailover && meetsObjective && !hasUsersBackup && !runbook.case?.isAtRest
 }
 
-async function flush({ world, runbook, collector, progress }: StepsContext, steps: Steps, signal: AbortSignal) {
-  const withinMs = runbook.topology.backupWithinMs ?? policy.assumedLagMs
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(withinMs)])
-  // A new dump restarts the container that makes it.
-  using _stops = steps.liveFaults.expectStops(collector.clock)
+async function flush({ observations, progress }: StepsContext, steps: Steps, signal: AbortSignal): Promise<void> {
+  const transfers = observations.find((observation) => observation.flushTransfers !== undefined)
   // The judge finds out what a transfer that fails has left out.
   const haveArrived = await progress.step('Transfer the marker keys', async () =>
-    stackOfWorld(world)
-      .flushTransfers?.(world, limit)
-      .catch(() => false),
+    transfers?.flushTransfers?.(signal).catch(() => false),
   )
   throwIfInterrupted(signal)
   if (haveArrived) steps.judge.evidence.haveMarkersArrived = true

@@ -10,8 +10,14 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { Interrupted, throwIfInterrupted } from '#util/wait.ts'
 import { isDrained } from '#world/steering/traffic.ts'
 import { type Branch, StepFailed } from './branch.ts'
+import type { ExecTools } from './custom-steps.ts'
 import { readPrimaries } from './primaries.ts'
 import type { StepsContext } from './steps-context.ts'
+
+export function execToolsOf({ runbook, observations }: StepsContext, { path }: LeafStep): ExecTools | undefined {
+  if (path[0] !== 'failover' || runbook.backup === undefined) return undefined
+  return { mayUseCopy: true, variables: observations.find(({ planVariables }) => planVariables)?.planVariables }
+}
 
 /** @param execute the runner's own function for one step. @throws StepFailed, Interrupted, EnvironmentError */
 export async function runRecoveryPlan(

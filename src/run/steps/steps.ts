@@ -40,10 +40,7 @@ import { asTakenBy, type CommandProgress, mayHaveMoved, type PendingCommand } fr
 import {
   containersOf,
   createTargetScopes,
-  type CustomStep,
-  prepareExec,
-  prepareHttp,
-  prepareStart,
+  prepareCustomStep,
   runCustomStep,
   summarizeCustomStep,
 } from './custom-steps.ts'
@@ -56,7 +53,8 @@ import { confirmManualStep } from './manual-step.ts'
 import { mayFlushTransfers, transferMarkers } from './marker-transfer.ts'
 import { moveTraffic, resolveRegions } from './move-traffic.ts'
 import { ProbeWaits } from './probe-waits.ts'
-import { runRecoveryPlan } from './recovery-plan.ts'
+import { QuietTime } from './quiet-time.ts'
+import { execToolsOf, runRecoveryPlan } from './recovery-plan.ts'
 import { describePosition, trackStepStatus } from './step-status.ts'
 import type { StepsContext } from './steps-context.ts'
 import { SurvivorReader } from './survivors.ts'
@@ -68,6 +66,7 @@ export class StepRunner {
   readonly judge: LiveJudge
   readonly survivors: SurvivorReader
   readonly baseline: BaselineWait
+  readonly quietTime = new QuietTime()
   readonly scopeOf: ReturnType<typeof createTargetScopes>
   readonly #context: StepsContext
   readonly #events: AwaitedEvents
@@ -215,6 +214,7 @@ export class StepRunner {
     if (leaf.step.skipped === needsLoad) return
     const step = redactStep(leaf.step, redact)
     const skipped = whySkipped(step, runbook)
+    using _turn = mayDisturb(step) || step.heal !== undefined ? await this.quietTime.interrupt() : undefined
     throwIfInterrupted(branch.signal)
     const title = branch.rollingBack ? `Rollback: ${titleOf(step)}` : titleOf(step)
     const fromNs = (await collector.clock.now()).atNs
@@ -340,9 +340,7 @@ export class StepRunner {
     if (!branch.rollingBack) await this.judge.readBeforeEachStep(step)
     const traffic = trafficCommandOf(step)
     if (traffic !== undefined) await this.#moveTraffic(leaf, traffic, branch, note)
-    if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)
-    if (http !== undefined) await this.#runCustom(leaf, () => prepareHttp(this.scopeOf(at), http), branch, note)
-    if (start !== undefined) await this.#runCustom(leaf, () => prepareStart(this.scopeOf(at), start), branch, note)
+    if ((exec ?? http ?? start) !== undefined) await this.#runCustom(leaf, branch, note)
     await this.survivors.beforeStep(leaf, this.#context)
     if (step.hold !== undefined) {
       if (step.until === undefined) await hold(step.hold, branch.signal, this.#context.finish)
@@ -400,12 +398,8 @@ export class StepRunner {
     branch.isUnsettled = true
   }
 
-  async #runCustom(
-    { at, step }: LeafStep,
-    prepare: () => Promise<CustomStep>,
-    branch: Branch,
-    note: Note,
-  ): Promise<void> {
+  async #runCustom(leaf: LeafStep, branch: Branch, note: Note): Promise<void> {
+    const { at, step } = leaf
     const { world, collector, redact, hosts } = this.#context
     const host = step.exec?.['loses-host']
     await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault)
@@ -413,7 +407,7 @@ export class StepRunner {
     // unhealed. A rollback step is exempt, because it repairs the system.
     const isLikeFault = world.topology.hasScriptedFaults && !branch.rollingBack
     if (isLikeFault) await requireNoUnhealedFault(world, branch.signal)
-    const custom = await prepare()
+    const custom = await prepareCustomStep(this.scopeOf(at), step, execToolsOf(this.#context, leaf))
     if (branch.afterPlan === undefined) await startBurst(world, collector.loads, branch.followsFault)
     const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
     this.#startedNs.set(at, await collector.note(kind, title, detail))

@@ -507,6 +507,8 @@ const dataSetJournal = z.object({
   isAtRest: z.literal(true).optional(),
   /** The disk space of the largest store at the end of the load. It is 0 if none could be measured. */
   largestStoreBytes: z.number(),
+  /** The size of the real backup from which the drill started. */
+  realBackupBytes: z.number().optional(),
   /** The hosts outside the stack that its services tried to reach. */
   thirdParties: z.array(z.string()).readonly().optional(),
   underFault: underFault.optional(),

@@ -18,8 +18,12 @@ const stateRow = z.object({
   state: z.enum(partStates),
   /** A clause that gives the reason for the state. */
   evidence: z.string(),
+  /** The reason that the topology states for accepting this part. */
+  reason: z.string().optional(),
   /** A step that the recovery plan lacks for this part, as a predicate such as `starts worker-b`. */
   missingStep: z.string().optional(),
+  /** Set if a periodic copy or a backup brings this part, other than the database, to its successor. */
+  isLagging: z.boolean().optional(),
   /** True if the rule `parts-survive` reports this part. */
   isOpen: z.boolean(),
 })

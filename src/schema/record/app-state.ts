@@ -74,6 +74,9 @@ const takeover = {
 const transfer = z.discriminatedUnion('method', [
   z.object({ method: z.literal('none') }),
   z.object({ method: z.literal('copy'), intervalMs: z.number() }),
+  /** The steps of a backup, which are firedrill's dumps unless `isOwn` is set. */
+  z.object({ method: z.literal('backup'), intervalMs: z.number(), region: regionName, isOwn: z.boolean() }),
+  /** Only earlier releases recorded this method. */
   z.object({ method: z.literal('dump'), intervalMs: z.number(), ...takeover }),
   z.object({ method: z.literal('replica'), ...takeover }),
 ])
@@ -108,7 +111,7 @@ const stateItem = z.object({
   newFiles: newFiles.optional(),
   /** For an empty volume, a folder with the same name that the app uses outside the volumes. */
   namesake: z.string().optional(),
-  /** The paths within the folder that belong to a running database. */
+  /** Only earlier releases recorded this key. It has the paths of running databases, which their copies could tear. */
   databases: z.array(z.string()).readonly().optional(),
   /**
    * The folder's entry with the most missing files, and its oldest file with other content, which is often a key. They
@@ -127,6 +130,10 @@ const stateItem = z.object({
   isDatabase: z.boolean().optional(),
   /** Set for a store that the topology calls optional, unless its product is a database or a broker. */
   isOptionalCache: z.boolean().optional(),
+  /** Set for the files of a server, which it rewrites as it likes. */
+  isOfServer: z.boolean().optional(),
+  /** For a store whose files have all its data, the mounts that a copy would need. */
+  dataFolders: z.array(z.string()).readonly().optional(),
   /** Set for a store that firedrill could replicate. */
   isReplicable: z.boolean().optional(),
 })
@@ -140,6 +147,9 @@ export const locationOf = ({ service, path }: Pick<StateItem, 'service' | 'path'
 export const isEmptyFolder = ({ files }: StateItem): boolean => files?.total === 0 && !files.isPartial
 
 export const isCopied = (item: StateItem): boolean => item.transfer?.method === 'copy'
+
+/** Whether only the team's own backup can bring a part to its successor. */
+export const isInOwnBackup = ({ transfer }: StateItem): boolean => transfer?.method === 'backup' && transfer.isOwn
 
 const stateComparison = z.object({
   /** The operator's latest command, if there was one. */
@@ -165,12 +175,19 @@ export const appStateEvidence = z.object({
   collectedMs: z.number().optional(),
   /** The stated pages that did not work even before the move. */
   failedPages: z.array(z.string()).readonly().optional(),
+  /** With a real backup, the pages that had a server error even before the move. */
+  serverErrorPages: z.array(z.string()).readonly().optional(),
   /** True if the app was too slow, or limited the request rate, to collect all pages that it links to. */
   isCutShort: z.boolean().optional(),
   /** Only records of 0.1.0 have the next two keys. These tables were too large for all their rows to be compared. */
   partialTables: z.array(z.string()).readonly().optional(),
   /** The tables in which a command's changes to the newer rows could not be told from those of the app. */
   busyTables: z.array(z.string()).readonly().optional(),
+  /** The SQLite databases that failed their own check after the load. `path` and `finding` are untrusted. */
+  damagedDatabases: z
+    .array(z.object({ service: z.string(), path: z.string(), finding: z.string() }))
+    .readonly()
+    .optional(),
   /** Set if firedrill could not collect or compare the pages. */
   error: z.string().optional(),
 })

@@ -108,6 +108,7 @@ export const evidence = z.object({
   logins: loginEvidence.optional(),
   /** The disk space of the largest store at the end of the load; 0 if none could be measured. */
   largestStoreBytes: z.number().optional(),
+  realBackupBytes: z.number().optional(),
   effects: effectEvidence.optional(),
   /** Absent unless an HTTP workload has a read. */
   paths: pathEvidence.optional(),
@@ -115,6 +116,11 @@ export const evidence = z.object({
   haveMarkersArrived: z.literal(true).optional(),
   /** When the oldest of the last complete copies of files before a failover began, in ms from the origin. */
   copiedMs: z.number().optional(),
+  /** The periods in which firedrill paused services to take a snapshot of their files, in ms from the origin. */
+  snapshotPauses: z
+    .array(z.object({ fromMs: z.number(), toMs: z.number() }))
+    .readonly()
+    .optional(),
   clients: z.array(clientFacts).readonly().optional(),
   /** In a migrated record, the evidence that its release did not collect, by the ID of the rule that needs it. */
   gaps: z.record(z.string(), evidenceGap).optional(),

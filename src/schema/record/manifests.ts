@@ -1,11 +1,11 @@
 // The comparison of two manifests. The record has counts and a few names, but no row, file or digest.
 import { z } from 'zod'
 
-/** The rows of one table, or the keys of one numbered database of Redis. */
+/** The rows of a table, the keys of a database of Redis, or the like in a collection, a bucket or a command's output. */
 const comparedTable = z.object({
   /** The name by which `accept.tables` lists it. */
   name: z.string(),
-  unit: z.enum(['row', 'key']),
+  unit: z.enum(['row', 'key', 'document', 'object', 'line']),
   /** The number of rows in each manifest; null if it lacks the table. */
   before: z.int().nullable(),
   after: z.int().nullable(),
@@ -39,6 +39,19 @@ export const comparedStore = z.object({
 })
 export type ComparedStore = z.infer<typeof comparedStore>
 
+/** An SQLite database that both manifests have. It is compared by its rows, and counts as one equal file. */
+const comparedDatabase = z.object({
+  /** It is redacted, but untrusted. */
+  path: z.string(),
+  /** Absent if either is damaged. */
+  store: comparedStore.optional(),
+  /** The first finding of SQLite's own check, for each manifest. */
+  damage: z.object({ before: z.string(), after: z.string() }).partial(),
+  /** Whether it has a write-ahead log with contents in the second manifest. */
+  hasLog: z.boolean(),
+})
+export type ComparedDatabase = z.infer<typeof comparedDatabase>
+
 export const comparedFolder = z.object({
   path: z.string(),
   /** The number of files in the first manifest. */
@@ -46,8 +59,13 @@ export const comparedFolder = z.object({
   missing: z.int(),
   different: z.int(),
   added: z.int(),
+  /** The files with equal contents that were executable only in the first manifest. */
+  notExecutable: z.int().optional(),
   /** One path for each kind of difference. They are redacted, but untrusted. */
-  examples: z.object({ missing: z.string(), different: z.string(), added: z.string() }).partial(),
+  examples: z
+    .object({ missing: z.string(), different: z.string(), added: z.string(), notExecutable: z.string() })
+    .partial(),
+  databases: z.array(comparedDatabase).readonly().optional(),
 })
 export type ComparedFolder = z.infer<typeof comparedFolder>
 
@@ -62,6 +80,20 @@ const comparedHolder = z.object({
   filesError: z.string().optional(),
 })
 export type ComparedHolder = z.infer<typeof comparedHolder>
+
+export const isSameTable = ({ before, after, gone, added }: ComparedTable): boolean =>
+  before === after && gone + added === 0
+
+const isSameStore = (store: ComparedStore | undefined): boolean =>
+  store !== undefined && store.definitions.length === 0 && store.tables.every(isSameTable)
+
+/** Added files do not count. */
+export function hasDifferences({ store, folders = [], storeError, filesError }: ComparedHolder): boolean {
+  const isSameFolder = ({ missing, different, notExecutable = 0, databases = [] }: ComparedFolder): boolean =>
+    missing + different + notExecutable === 0 && databases.every((database) => isSameStore(database.store))
+  const isSame = (store === undefined || isSameStore(store)) && folders.every(isSameFolder)
+  return !isSame || (storeError ?? filesError) !== undefined
+}
 
 const comparedHolders = z.array(comparedHolder).readonly()
 
@@ -79,6 +111,15 @@ export const restEvidence = z.object({
   aroundCommands: comparedHolders.optional(),
   /** The parts whose replica, dump or copy did not become current, as `SERVICE` or `SERVICE:PATH`. */
   staleTransfers: z.array(z.object({ location: z.string(), reason: z.string() })).readonly(),
+  /** Set if the team's backup needed the app, which therefore ran between the two manifests of `whileHeld`. */
+  hasRunForBackup: z.boolean().optional(),
+  /** The containers that the team's backup has stopped or restarted. */
+  stoppedForBackup: z.array(z.string()).readonly().optional(),
+  /** With a real backup, the definitions, rows and files that an ordinary world has, and that it lacks. */
+  lackedByBackup: z
+    .array(z.object({ holder: z.string(), path: z.string().optional(), name: z.string(), label: z.string() }))
+    .readonly()
+    .optional(),
   /** Set if the successors write files of their own, which a copy does not replace. */
   hasMergedFiles: z.boolean().optional(),
 })

@@ -8,6 +8,9 @@ export type Path = readonly (string | number)[]
 /** The reason of the steps that a user has skipped with this option. */
 export const failbackSkipped = 'the drill ran with --skip-failback'
 
+/** The reason of the same steps if firedrill cannot bring the data back, because only the team's backup has it. */
+export const failbackImpossible = 'your own backup has no way back to the lost region'
+
 /** The reason of the steps that a case at rest leaves out. No output lists them. */
 export const needsLoad = 'the case has no load'
 
@@ -64,8 +67,16 @@ export function failoverLeaves({ failover = [] }: Runbook): readonly LeafStep[] 
   return failover.map((step, index) => leaf(step, ['failover', index], failover[index - 1] ?? null))
 }
 
+/** The steps of the team's own backup, which run beside the method. */
+export function backupLeaves({ backup = [] }: Runbook): readonly LeafStep[] {
+  return backup.map((step, index) => leaf(step, ['backup', index], backup[index - 1] ?? null))
+}
+
+export const isInRecoveryPlan = ({ path }: Pick<LeafStep, 'path'>): boolean =>
+  path[0] === 'backup' || path[0] === 'failover'
+
 export function allLeaves(runbook: Runbook): readonly LeafStep[] {
-  return [...failoverLeaves(runbook), ...methodLeaves(runbook), ...rollbackLeaves(runbook)]
+  return [...backupLeaves(runbook), ...failoverLeaves(runbook), ...methodLeaves(runbook), ...rollbackLeaves(runbook)]
 }
 
 /** The steps of the recovery plan before its first command. They stand for noticing the outage, and for deciding. */

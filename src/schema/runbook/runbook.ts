@@ -174,6 +174,7 @@ const singleKeys = {
 /** The steps of a recovery plan respond to a fault, so they neither cause nor end one. */
 const { fault: _fault, heal: _heal, action: _action, until: _until, expect: _expect, ...failoverKeys } = singleKeys
 const failoverKinds = singleKinds.filter((kind) => !['fault', 'heal', 'action'].includes(kind))
+const backupKeys = { name: singleKeys.name, notes: singleKeys.notes, exec: singleKeys.exec, http: singleKeys.http }
 
 function exactlyOne(kinds: readonly string[]): [(value: object) => boolean, { readonly message: string }] {
   const has = (value: object): number => kinds.filter((kind) => Reflect.get(value, kind) !== undefined).length
@@ -449,6 +450,13 @@ export const runbookFile = z.strictObject({
       'Whether a failover to a generated region, or a restore, is first rehearsed without load, to compare all data. The runbook then has the cases `at-rest` and `under-load`. Default: true for a restore.',
   }),
   ...stepsShape(anyFault),
+  backup: z
+    .array(stepOf(backupKeys, ['exec', 'http']))
+    .max(maxSteps, `expected at most ${maxSteps} steps`)
+    .optional()
+    .describe(
+      "The steps that take one backup in region a, with `second-region.pattern: backup`. An empty list waits for the stack's own backup service instead. By default, those of the project's `recovery-plan.yaml`, or else a dump of each database.",
+    ),
   failover: stepList(stepOf({ ...failoverKeys, 'wait-for': waitKey }, failoverKinds))
     .optional()
     .describe(
@@ -507,6 +515,8 @@ export const runbook = runbookFile.omit({ stacks: true, advice: true }).extend({
     .optional(),
   /** Set if this is one case of a runbook. */
   case: loadedCase.optional(),
+  /** Set only if the team has a backup of its own. */
+  backup: z.array(singleStep).optional(),
   failover: z.array(singleStep).optional(),
   rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),
 })

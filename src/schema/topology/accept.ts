@@ -1,6 +1,7 @@
 // The key `accept` of a topology file, with which the user states what does not matter.
 import { z } from 'zod'
 import { regularExpression } from '#schema/journal/log-patterns.ts'
+import { lineOfText } from '#schema/names.ts'
 
 export const acceptSettings = z.strictObject({
   parts: z
@@ -31,6 +32,10 @@ export const acceptSettings = z.strictObject({
     .array(z.string())
     .default([])
     .describe('Tables that may lose their rows or repeat a written key, and are not searched.'),
+  reasons: z
+    .record(z.string(), lineOfText)
+    .optional()
+    .describe('By an entry of `parts` or `tables`, the reason why its loss does not matter. The reports show it.'),
 })
 export type AcceptSettings = z.infer<typeof acceptSettings>
 

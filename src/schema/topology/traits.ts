@@ -41,10 +41,18 @@ export type StackTraits = Readonly<z.infer<typeof uncontrolledTraits>> & {
   readonly rebuildsFormerPrimary?: true | undefined
   /** Set if the app that serves after a move has no connection to the former primary. */
   readonly replacesConnections?: true | undefined
-  /** The stores whose latest writes a failover is expected to lose. The first is the app's database. */
+  /** The stores whose latest writes a failover is expected to lose. The first, if any, is the app's database. */
   readonly laggingStores?: readonly string[] | undefined
   /** Set if the stack copies or dumps data periodically: the time within which a write reaches the standby. */
   readonly backupWithinMs?: number | undefined
+  /** Set if the standby gets its data from a backup, whose steps a recovery plan may state. */
+  readonly restoresBackup?: true | undefined
+  /** Set if each drill replaces the setup's data with that of a real backup. */
+  readonly hasRealData?: true | undefined
+  /** Set if the workload cannot be used on that data, which lacks its account. */
+  readonly lacksAccount?: true | undefined
+  /** Set if the drill's folder must have no text that comes from the app. */
+  readonly withholdsText?: true | undefined
   /** By the name of a service, the standby that does its work after a failover. */
   readonly standbyServices?: Readonly<Record<string, string>> | undefined
 }

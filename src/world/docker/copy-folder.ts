@@ -26,20 +26,25 @@ const secondPass = String.raw`
   cd "$1"; list ! -cnewer /began >/unchanged
   cd "$2"; list | comm -z -23 - /unchanged | cut -z -d ' ' -f 2- | xargs -0 rm -rf
   cp -aT --reflink=auto --update=none "$1" "$2"`
+/** The source stands still, and may be a single file. */
+const onlyPass = '[ ! -d "$2" ] || find "$2" -mindepth 1 -delete; cp -aT --reflink=auto "$1" "$2"'
 
-interface FolderCopy {
-  readonly from: FolderOwner
+export interface MountedFolder {
   readonly to: FolderOwner
   readonly path: string
   /** An image that has GNU coreutils and findutils, and exists on both engines. */
   readonly image: string
 }
 
+interface FolderCopy extends MountedFolder {
+  readonly from: FolderOwner
+}
+
 /** Starts an idle container with these mounts, and returns a function that runs a script in it. */
 async function startTool(
   cleanup: AsyncDisposableStack,
   owner: FolderOwner,
-  { image, path }: FolderCopy,
+  { image, path }: MountedFolder,
   mounts: Dockerode.MountConfig,
 ) {
   const container = await startIdleContainer(cleanup, owner, image, { Mounts: mounts })
@@ -65,18 +70,41 @@ export async function copyFolder(copy: FolderCopy): Promise<void> {
   const target = isLocal ? destination.mount : ({ Type: 'volume', Source: '', Target: '/to' } as const)
   await using cleanup = new AsyncDisposableStack()
   const tool = await startTool(cleanup, from, copy, [{ ...source.mount, ReadOnly: true }, target])
-  await tool.run(emptyFolder, destination.folder)
-  await tool.run(firstPass, source.folder, destination.folder)
   const owner = from.docker.getContainer(from.id)
-  try {
-    await freeze(owner)
-    await tool.run(secondPass, source.folder, destination.folder)
-  } finally {
-    await thaw(owner)
-  }
+  if ((await owner.inspect()).State.Running) {
+    await tool.run(emptyFolder, destination.folder)
+    await tool.run(firstPass, source.folder, destination.folder)
+    try {
+      await freeze(owner)
+      await tool.run(secondPass, source.folder, destination.folder)
+    } finally {
+      await thaw(owner)
+    }
+  } else await tool.run(onlyPass, source.folder, destination.folder)
   if (isLocal) return
   const receiver = await startTool(cleanup, to, copy, [destination.mount])
   await receiver.run(emptyFolder, destination.folder)
   const archive = await tool.container.getArchive({ path: destination.folder })
   await receiver.container.putArchive(archive, { path: posix.dirname(destination.folder) })
+}
+
+/** Runs a script with the folder as its argument. @param source a folder of this machine, which appears at /from */
+async function runInFolder(mounted: MountedFolder, script: string, source?: string): Promise<void> {
+  const { mount, folder } = await remount(mounted.to, mounted.path, '/to')
+  const mounts: Dockerode.MountConfig = [{ ...mount, ReadOnly: false }]
+  if (source !== undefined) mounts.push({ Type: 'bind', Source: source, Target: '/from', ReadOnly: true })
+  await using cleanup = new AsyncDisposableStack()
+  const tool = await startTool(cleanup, mounted.to, mounted, mounts)
+  await tool.run(script, folder)
+}
+
+const share = 'chmod 777 "$1"'
+/** The owners of files on this machine mean nothing in a container, so any user may read the copies. */
+const fill = 'cp -aT --reflink=auto /from "$1"; find "$1" ! -type l ! -perm -444 -exec chmod a+rX {} +'
+
+export const shareFolder = (mounted: MountedFolder): Promise<void> => runInFolder(mounted, share)
+
+/** See `Containers.fillFolder`. */
+export function fillFolder(mounted: MountedFolder, source: string | undefined): Promise<void> {
+  return runInFolder(mounted, [emptyFolder, ...(source === undefined ? [] : [fill]), share].join('; '), source)
 }

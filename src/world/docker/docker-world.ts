@@ -27,6 +27,7 @@ import type {
   Job,
   LogRequest,
   ContainerWorld,
+  ProjectMember,
   StartPriority,
   StreamRequest,
   Supervisor,
@@ -49,7 +50,8 @@ import { readContainerFile, writeContainerFile } from './docker-files.ts'
 import { limitContainer, readContainerLimits, readContainerStatistics } from './docker-limits.ts'
 import { readContainerOutput, runInContainer } from './docker-output.ts'
 import { streamFromContainer, streamFromVolumes } from './exec-stream.ts'
-import { copyFolder } from './copy-folder.ts'
+import { copyFolder, fillFolder, type MountedFolder, shareFolder } from './copy-folder.ts'
+import { isProjectRunning, showAsProject } from './project-view.ts'
 import type { DockerGateway } from './docker-gateway.ts'
 import { setInternetAccess } from './internet.ts'
 import { streamLog } from './log-stream.ts'
@@ -336,6 +338,27 @@ export class DockerWorld implements ContainerWorld {
     const { Config } = await this.inspect(wanTarget)
     await copyFolder({ from: await locate(source), to: await locate(destination), path, image: Config.Image })
     this.healthChecks.forget(await this.id(source))
+  }
+
+  async fillFolder(target: Target, path: string, source?: string): Promise<void> {
+    await fillFolder(await this.folderOf(target, path), source)
+  }
+
+  async shareFolder(target: Target, path: string): Promise<void> {
+    await shareFolder(await this.folderOf(target, path))
+  }
+
+  private async folderOf(target: Target, path: string): Promise<MountedFolder> {
+    const { Image: image } = (await this.inspect(wanTarget)).Config
+    return this.on(target, async ({ id }, docker) => ({ to: { docker, id }, path, image }))
+  }
+
+  async isProjectRunning(project: string): Promise<boolean> {
+    return isProjectRunning(this.docker, project)
+  }
+
+  async showAsProject(members: readonly ProjectMember[]): ReturnType<ContainerWorld['showAsProject']> {
+    return showAsProject(this, members)
   }
 
   async setInternetAccess(target: Target, isAllowed: boolean): Promise<void> {

@@ -58,7 +58,6 @@ void test('volumes that stay behind fail the drill, and the printed block settle
     'db:other.sessions': 'accepted',
     'app:/exports': 'accepted',
     'app:/srv/logs': 'accepted',
-    'app:/data/index': 'accepted',
     'app:/var/log/app': 'accepted',
   })
   assert.deepEqual(await app.exec({ site: regionB, service: 'db-b' }, ['cat', '/var/tmp/root.key']), [

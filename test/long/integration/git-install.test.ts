@@ -62,7 +62,7 @@ test("the generated workflow installs the action without the app's tools, and ad
   writeFileSync(join(workspace, 'package.json'), 'not JSON')
   writeFileSync(join(workspace, '.npmrc'), 'dry-run=true\n')
   const template = readFileSync(join(checkout, 'src/compose/init/templates/workflow.yml'), 'utf8')
-  const [, install, drill] = parse(fillWorkflow(template, url, 'run')).jobs.drill.steps
+  const [, install, drill] = parse(fillWorkflow(template, url, { drill: 'region-loss' })).jobs.drill.steps
   assert.equal(install['working-directory'], '${{ runner.temp }}')
   const runner = { GITHUB_WORKSPACE: workspace, RUNNER_ARCH: process.arch.toUpperCase(), ...install.env }
   await run(['bash', '-ec', install.run], temporary, runner)

@@ -12,6 +12,7 @@ import { throwIfInterrupted } from '#util/wait.ts'
 import { volumeRoot } from '#world/running-world.ts'
 import type { ComposeWorld } from '../../health.ts'
 import { splitRecords } from './records.ts'
+import { companionSuffixes } from './sqlite.ts'
 
 export interface FileManifest {
   /** A file on the host in the format of `sha256sum --zero`, sorted by the bytes of the paths. */
@@ -27,6 +28,8 @@ interface Entry {
 
 /** Separates the content from the absolute path. */
 const separator = '  .'
+/** Precedes the digest of a file that its owner may execute. Other permissions often differ after a sound restore. */
+const executableMark = 'x:'
 
 /**
  * Defines `list ROOT PATH TESTS...`, which skips what the tests of `find` match. A running container may delete a file
@@ -36,9 +39,10 @@ const prelude = String.raw`
 export LC_ALL=C
 list() {
   cd "$1"; path=$2; shift 2
-  : >/tmp/links
-  find "$path" -xdev \( -false "$@" \) -prune -o -type f -print0 -o -type l -fprintf /tmp/links '%l\0%p\0' |
-    xargs -0r sha256sum --zero
+  : >/tmp/links; : >/tmp/programs
+  find "$path" -xdev \( -false "$@" \) -prune -o -type f -perm -u+x -fprint0 /tmp/programs -o -type f -print0 \
+    -o -type l -fprintf /tmp/links '%l\0%p\0' | xargs -0r sha256sum --zero
+  xargs -0r sha256sum --zero </tmp/programs | sed -z 's/^/${executableMark}/'
   sed -z 's/%/%25/g; s/ /%20/g; s/^/link:/; N; s/\x00/  /' /tmp/links
 }`
 const sortByPath = `sort --zero-terminated --buffer-size=4M --field-separator=' ' --key=3`
@@ -100,6 +104,11 @@ async function* readEntries({ listing }: FileManifest): AsyncGenerator<Entry, un
   }
 }
 
+function compareContents(before: string, after: string): 'equal' | 'different' | 'notExecutable' {
+  if (before === executableMark + after) return 'notExecutable'
+  return before === after || executableMark + before === after ? 'equal' : 'different'
+}
+
 /** Yields each path of either manifest once, with what has happened to it. */
 async function* mergeEntries(before: FileManifest, after: FileManifest) {
   const laterEntries = readEntries(after)
@@ -108,19 +117,24 @@ async function* mergeEntries(before: FileManifest, after: FileManifest) {
   for await (const { path, content } of readEntries(before)) {
     for (; later !== undefined && later.path < path; later = await readLater()) yield [later.path, 'added'] as const
     if (later?.path === path) {
-      yield [path, later.content === content ? 'equal' : 'different'] as const
+      yield [path, compareContents(content, later.content)] as const
       later = await readLater()
     } else yield [path, 'missing'] as const
   }
   for (; later !== undefined; later = await readLater()) yield [later.path, 'added'] as const
 }
 
-/** Each file belongs to the innermost of `folders` that contains it, if any. The examples are not redacted. */
+/**
+ * Each file belongs to the innermost of `folders` that contains it, if any. The examples are not redacted.
+ * @param databases the SQLite databases that are compared by their rows. Each counts as one equal file.
+ */
 export async function compareFiles(
   before: FileManifest,
   after: FileManifest,
   folders: readonly string[],
+  databases: readonly string[] = [],
 ): Promise<readonly ComparedFolder[]> {
+  const companions = new Set(databases.flatMap((path) => companionSuffixes.map((suffix) => path + suffix)))
   const compared = folders.map((path): ComparedFolder => ({
     path,
     total: 0,
@@ -133,10 +147,10 @@ export async function compareFiles(
   for await (const [bytes, change] of mergeEntries(before, after)) {
     const path = Buffer.from(bytes, 'latin1').toString()
     const folder = innermost.find((candidate) => isWithinPath(candidate.path, path))
-    if (folder === undefined) continue
+    if (folder === undefined || companions.has(path)) continue
     if (change !== 'added') folder.total += 1
-    if (change === 'equal') continue
-    folder[change] += 1
+    if (change === 'equal' || databases.includes(path)) continue
+    folder[change] = (folder[change] ?? 0) + 1
     folder.examples[change] ??= path
   }
   return compared

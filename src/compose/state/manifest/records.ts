@@ -1,6 +1,8 @@
 // Splits a stream of bytes into records.
 import type { OnLine } from '#databases/contents.ts'
 
+export const lineFeed = 0x0a
+
 /** Returns a function that receives the stream in pieces. A last record without its terminator is not passed on. */
 export function splitRecords(terminator: number, onRecord: OnLine): (bytes: Buffer) => void {
   let unfinished: Buffer[] = []

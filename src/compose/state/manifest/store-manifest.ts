@@ -24,6 +24,7 @@ export class StoreManifest implements Contents {
   readonly definitions = new Map<string, DefinitionDigest>()
   readonly sequences = new Map<string, Definition & { readonly position: bigint }>()
   readonly file: NumberFile
+  readonly needsOneRow: boolean
   /** These times are on the server's wall clock. */
   startMs = Infinity
   endMs = -Infinity
@@ -31,7 +32,8 @@ export class StoreManifest implements Contents {
   #table: TableDigest | undefined
   #extent = { start: 0, end: 0 }
 
-  constructor(scratch: string) {
+  constructor(scratch: string, { needsOneRow = false } = {}) {
+    this.needsOneRow = needsOneRow
     this.file = new NumberFile(scratch)
   }
 

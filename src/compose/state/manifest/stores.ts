@@ -1,28 +1,35 @@
-// Takes a manifest of everything that a database server has stored, and compares two of them.
+// Lists everything that a database server has stored, and compares two manifests of a store.
 import type { Contents, Definition, ListedServer } from '#databases/contents.ts'
 import { databaseOf, requireScheme } from '#databases/registry.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
 import type { ChangedDefinition, ComparedStore } from '#schema/record/manifests.ts'
-import type { Target } from '#schema/topology/service.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
 import { lastLines } from '#util/child-process.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { throwIfInterrupted } from '#util/wait.ts'
 import type { ComposeWorld } from '../../health.ts'
 import { compareTables, isRecomputed } from './compare-tables.ts'
-import { splitRecords } from './records.ts'
-import { type DefinitionDigest, StoreManifest } from './store-manifest.ts'
-
-export type { StoreManifest }
-
-const lineFeed = 0x0a
+import { lineFeed, splitRecords } from './records.ts'
+import type { DefinitionDigest, StoreManifest } from './store-manifest.ts'
 
 export function canListStore(url: string): boolean {
   const { database, namesMonitors } = requireScheme(parseDatabaseUrl(url).scheme)
   return database.loadContents !== undefined && !namesMonitors
 }
 
+export async function withForwardedPort(
+  { gateway }: ComposeWorld,
+  server: Target,
+  port: number,
+  work: (forwarded: number) => Promise<void>,
+): Promise<void> {
+  const forwarded = await gateway.forward(targetName(server), port)
+  await using _port = { [Symbol.asyncDispose]: () => forwarded.close() }
+  await work(forwarded.port)
+}
+
 /**
- * @param url only its user, password, port and database matter, because the server's own programs run in its container
+ * @param url only its user, password, port and database matter, because `server` names the container
  * @throws EnvironmentError if the server cannot be listed completely
  */
 export async function listStore(
@@ -46,25 +53,13 @@ export async function listStore(
   const listContents = await databaseOf(parsed.scheme).loadContents?.()
   if (listContents === undefined) throw new EnvironmentError(`firedrill cannot list the data of ${server.service}`)
   try {
-    await listContents({ url: parsed, stream }, contents)
+    const withPort: ListedServer['withPort'] = (work) => withForwardedPort(world, server, parsed.hosts[0]!.port, work)
+    await listContents({ url: parsed, stream, withPort }, contents)
   } catch (error) {
     throwIfInterrupted(signal)
     const reason = world.redact(messageOf(error)).replaceAll(/\s+/g, ' ').trim()
     throw new EnvironmentError(`cannot list the data of ${server.service}: ${reason}`, { cause: error })
   }
-}
-
-/** Like `listStore`. @param scratch a folder that must exist for as long as the manifest is compared */
-export async function takeStoreManifest(
-  world: ComposeWorld,
-  server: Target,
-  url: string,
-  scratch: string,
-  signal: AbortSignal,
-): Promise<StoreManifest> {
-  const manifest = new StoreManifest(scratch)
-  await listStore(world, server, url, manifest, signal)
-  return manifest
 }
 
 function findChange(before?: DefinitionDigest, after?: DefinitionDigest): ChangedDefinition['change'] | undefined {

@@ -18,7 +18,7 @@ interface PlanOptions extends TopologyOptions {
 export function registerPlan(program: Command): void {
   const command = program
     .command('plan')
-    .description(`write your app's failover to ${recoveryPlanName}, as steps to edit`)
+    .description(`write the backup and the failover to ${recoveryPlanName}, for editing`)
     .option('--yes', 'replace an edited plan without asking')
   addTopologyOptions(command).action(writePlan)
 }

@@ -24,9 +24,12 @@ function containersOf({ record }: Input, services: readonly string[]): string {
     .join(' ')
 }
 
-/** A script gets no standard input in a drill, so it is read completely before it runs. */
 function inContainer(input: Input, service: string, command: ExecSpec['command']): string {
-  const prefix = `docker exec ${containersOf(input, [service])}`
+  return withPrefix(`docker exec ${containersOf(input, [service])}`, command)
+}
+
+/** A script gets no standard input in a drill, so it is read completely before it runs. */
+function withPrefix(prefix: string, command: ExecSpec['command']): string {
   if (typeof command !== 'string') return `${prefix} ${command.map(shellQuote).join(' ')}`
   const script = command.trimEnd()
   // A line END would end the here-document, and the rest of the script would run on the host.
@@ -36,7 +39,15 @@ function inContainer(input: Input, service: string, command: ExecSpec['command']
     : `${prefix} sh -c ${shellQuote(script)}`
 }
 
-function describeExec(input: Input, { in: service, command, expect }: ExecSpec): Details {
+/** Whether a step of the team's own restore runs before its container has started. */
+function needsCopy({ record: { runbook } }: Input, exec: ExecSpec): boolean {
+  const { failover = [], backup } = runbook
+  const later = failover.slice(failover.findIndex((step) => step.exec === exec))
+  return backup !== undefined && later.some(({ start }) => start?.services.includes(exec.in!))
+}
+
+function describeExec(input: Input, exec: ExecSpec): Details {
+  const { in: service, command, expect } = exec
   const check = `It exits with ${expect['exit-code']}${expect.output === undefined ? '' : `, and prints "${expect.output}"`}.`
   if (service === undefined)
     return {
@@ -46,6 +57,13 @@ function describeExec(input: Input, { in: service, command, expect }: ExecSpec):
         .join(' '),
       check,
     }
+  if (needsCopy(input, exec)) {
+    const name = containersOf(input, [service])
+    const prefix = `docker run --rm --entrypoint '' --volumes-from ${name} --env-file <(docker inspect -f '{{join .Config.Env "\\n"}}' ${name}) "$(docker inspect -f '{{.Image}}' ${name})"`
+    const inProduction =
+      'Run it with `docker compose run --rm --no-deps`, because the service must not have started yet.'
+    return { command: withPrefix(prefix, command), check, inProduction }
+  }
   const details = { command: inContainer(input, service, command), check }
   if (input.topology.instances.some((instance) => instance.service === service && instance.isGenerated))
     return { ...details, inProduction: `${service} exists only in the rehearsal. Use the tool that does its work.` }
@@ -145,6 +163,7 @@ export function writeInstructions(input: Input): RegionResults['instructions'] {
   const { instances, dependencies = [], apps = [], secondRegion } = input.topology
   const candidates = [...dependencies, ...instances.filter(({ product }) => product !== undefined)]
   const stores = [...new Set(candidates.filter(({ site }) => site === regionA).map(({ service }) => service))]
-  const staleStores = stores.filter((store) => !secondRegion!.replicated.includes(store) && !apps.includes(store))
+  const transferred = [...secondRegion!.replicated, ...secondRegion!.copies.map(({ service }) => service)]
+  const staleStores = stores.filter((store) => !transferred.includes(store) && !apps.includes(store))
   return { steps, salvage: writeSalvage(input), staleStores }
 }

@@ -9,6 +9,8 @@ import { escapeAroundCode, escapeLineStart, escapeParagraph } from '#report/ci/m
 const item = (label: string, text: string | undefined): readonly string[] =>
   text === undefined ? [] : [`- **${label}:** ${escapeAroundCode(text)}`]
 
+const snapshotRemark =
+  'Each copy was a snapshot of one moment. Production needs an atomic snapshot too, such as that of a disk, because a database may be corrupt if its files are copied one after another.'
 const redactionRemark = 'A secret was replaced by `***`. Put it back before you use this step.'
 
 /** A script may need its tabs. */
@@ -67,9 +69,13 @@ function introduce({ startedAt, verdict, title, rto }: Journal): string {
   return `${rehearsal} It passed${rto.restoredMs ? `, and the service was down for ${formatMs(rto.restoredMs)}` : ''}.`
 }
 
-function stateLines({ state }: Journal): readonly string[] {
+function stateLines({ state, topology }: Journal): readonly string[] {
   if (state === undefined) return []
-  const rows = state.rows.map((row) => [row.location, row.kind, row.transfer, row.state].map(escapeParagraph))
+  const rows = state.rows.map((row) =>
+    [row.location, row.kind, row.transfer, row.reason === undefined ? row.state : `${row.state}: ${row.reason}`].map(
+      escapeParagraph,
+    ),
+  )
   const grid = [
     ['Part', 'Kind', `Transfer to region ${regionB}`, 'In the rehearsal'],
     ['---', '---', '---', '---'],
@@ -77,12 +83,19 @@ function stateLines({ state }: Journal): readonly string[] {
   ]
   const hasAccepted = state.rows.some((row) => row.state === 'accepted')
   const legend = hasAccepted ? ['An accepted part loses its data in a failover.', ''] : []
-  return ['## State', '', ...grid.map((row) => `| ${row.join(' | ')} |`), '', ...legend]
+  const copies = topology.secondRegion!.copies.length === 0 ? [] : [snapshotRemark, '']
+  return ['## State', '', ...grid.map((row) => `| ${row.join(' | ')} |`), '', ...legend, ...copies]
 }
 
 function failbackLines({ regions, topology }: Journal): readonly string[] {
   const { replicated, copies } = topology.secondRegion!
   const stores = formatList(replicated)
+  const hasStores = replicated.length > 0
+  const saved = formatList([...replicated, ...(copies.length === 0 && hasStores ? [] : ['the files'])])
+  const rebuild = hasStores
+    ? `Make ${stores} a replica of region ${regionB}${copies.length === 0 ? '' : ', and copy the files back'}.`
+    : 'Copy the files back.'
+  const promotion = hasStores ? `Stop ${stores} in region ${regionB}, promote the replica, start` : 'Start'
   const stale = regions!.instructions!.staleStores
   const caches =
     stale.length === 0
@@ -94,14 +107,14 @@ function failbackLines({ regions, topology }: Journal): readonly string[] {
     '',
     `Production must do these steps in its own way. ${interruptedMs ? `In the rehearsal, they interrupted the users for ${formatMs(interruptedMs)}.` : 'They were not rehearsed.'}`,
     '',
-    `**1. Save the lost writes.** The last writes before the outage exist only in region ${regionA}, and step 2 destroys them. Once that region is back, keep the app stopped there, and save ${stores}${copies.length === 0 ? '' : ' and the files'}. Compare the result with region ${regionB} to find them. In a rehearsal, first end the outage with \`firedrill fault heal ID\`; \`firedrill status\` shows the ID.`,
+    `**1. Save the lost writes.** The last writes before the outage exist only in region ${regionA}, and step 2 destroys them. Once that region is back, keep the app stopped there, and save ${saved}. Compare the result with region ${regionB} to find them. In a rehearsal, first end the outage with \`firedrill fault heal ID\`; \`firedrill status\` shows the ID.`,
     '',
     ...codeBlock(regions!.instructions!.salvage),
-    `**2. Rebuild region ${regionA}.** Make ${stores} a replica of region ${regionB}${copies.length === 0 ? '' : ', and copy the files back'}.`,
+    `**2. Rebuild region ${regionA}.** ${rebuild}`,
     '',
     `**3. Empty the caches.** ${caches}`,
     '',
-    `**4. Switch over.** Stop the app in region ${regionB}, and wait until region ${regionA} has every write. Stop ${stores} in region ${regionB}, promote the replica, start the app, and move the users.`,
+    `**4. Switch over.** Stop the app in region ${regionB}, and wait until region ${regionA} has every write. ${promotion} the app, and move the users.`,
     '',
     `**5. Rebuild the standby** in region ${regionB}.`,
     '',

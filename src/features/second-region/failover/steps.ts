@@ -5,7 +5,8 @@ import { passwordVariable } from '#databases/replication.ts'
 import { regionA, regionB, twinOf } from '../topology.ts'
 import { formatList } from '#schema/values.ts'
 import { type ComposeTopology, listStandbyApps } from '#compose/topology.ts'
-import { copierOf, dumpFile, pointWriterAt, writerOf } from '../generation/generate.ts'
+import { scriptWithin, writeDumpSteps } from '../backup/default-steps.ts'
+import { copierOf, dumpFile, dumpFolder, pointWriterAt, writerOf } from '../generation/generate.ts'
 import { decisionParameter } from '#plan/runbook/recovery-plan.ts'
 
 const heading = `# The steps that move the app to region ${regionB}. Reorder, remove or replace them, and rehearse the
@@ -14,7 +15,13 @@ const heading = `# The steps that move the app to region ${regionB}. Reorder, re
 title: Recovery plan
 parameters:
   decision: { default: ${decisionParameter.default}, description: ${decisionParameter.description} }
-failover:
+`
+
+const backupHeading = `# One backup in region ${regionA}, which a drill repeats in each interval. Replace these steps with yours,
+# and those under "failover" with your restore. See docs/how-to/your-backups.md.
+`
+
+const failoverHeading = `failover:
   # Wait for your own alert here, so that the drill measures the detection:
   # - wait-for:
   #     prometheus:
@@ -23,9 +30,6 @@ failover:
   #       above: 0
 
 `
-
-/** The same time as the scripts allow a server. */
-const within = '10m'
 
 function formatStep(comment: string, step: object): string {
   const lines = [`# ${comment}`, ...stringify([step], { lineWidth: 0, blockQuote: 'literal' }).trimEnd().split('\n')]
@@ -40,7 +44,7 @@ function storeSteps({ secondRegion }: ComposeTopology, store: string): readonly 
   const hint = login.hasPassword ? ` ${passwordVariable} is set in the container.` : ''
   const { script, output } =
     pattern === 'backup' ? replication.dumps!.restoration(login, dumpFile) : replication.promotion(login)
-  const exec = { in: twin, command: script, within, expect: { output } }
+  const exec = { in: twin, command: script, within: scriptWithin, expect: { output } }
   if (pattern === 'backup')
     return [
       formatStep('The server starts without data.', { start: { services: [twin] } }),
@@ -63,6 +67,13 @@ function startSteps(topology: ComposeTopology): readonly string[] {
     .toSorted((left, right) => Number(apps.includes(left)) - Number(apps.includes(right)))
   const start = { services, within: `${topology.defaults.within.steady / 1000}s` }
   return [formatStep('A service that is missing here stays stopped.', { start })]
+}
+
+function writeBackup({ secondRegion }: ComposeTopology): string {
+  if (secondRegion!.pattern !== 'backup') return ''
+  const steps = writeDumpSteps(secondRegion!).map((step) => formatStep(`${dumpFolder} survives the loss.`, step))
+  const example = '# backup:\n#   - exec: { in: SERVICE, command: YOUR BACKUP }\n'
+  return `${backupHeading}${steps.length === 0 ? example : `backup:\n${steps.join('\n')}`}\n`
 }
 
 export function writeRecoveryPlan(topology: ComposeTopology): string {
@@ -91,5 +102,5 @@ export function writeRecoveryPlan(topology: ComposeTopology): string {
       drain: regionA,
     }),
   ]
-  return heading + steps.join('\n')
+  return heading + writeBackup(topology) + failoverHeading + steps.join('\n')
 }

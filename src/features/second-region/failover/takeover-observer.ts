@@ -1,9 +1,7 @@
 // Observes the effect of a recovery plan, because a step can succeed without doing anything.
-import { z } from 'zod'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { isDrained } from '#world/steering/traffic.ts'
 import type { Observation, ObserverScope } from '#extensions/observer.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
 import type { Evidence } from '#schema/record/evidence.ts'
 import { regionA, regionB, twinOf } from '../topology.ts'
 import type { Region } from '#schema/topology/sites.ts'
@@ -15,21 +13,12 @@ import { instanceIn, ReplicatedStore } from '../operator/replicas.ts'
 import { isComplete } from './plan-works.ts'
 import type { RegionEvidence, Takeover } from '../evidence.ts'
 
-/** The output of `firedrill-copy status`. */
-const copierStatus = z.tuple([z.enum(['following', 'stopped']), z.coerce.number()])
-
-type Reading = Takeover & Pick<Evidence, 'copiedMs'>
-
 async function filterAsync<Item>(items: readonly Item[], test: (item: Item) => Promise<boolean>): Promise<Item[]> {
   const results = await Promise.all(items.map(test))
   return items.filter((_item, index) => results[index])
 }
 
-async function readTakeover(
-  world: ComposeWorld,
-  { originNs, signal }: ObserverScope,
-  earlier?: Reading,
-): Promise<Reading> {
+async function readTakeover(world: ComposeWorld, { signal }: ObserverScope, earlier?: Takeover): Promise<Takeover> {
   const { replicated, copies, pattern } = world.topology.secondRegion!
   const [definition, containers] = await Promise.all([reloadDefinition(world.topology), world.containers()])
   const running = world.topology.instances.filter(
@@ -52,19 +41,17 @@ async function readTakeover(
     return exitCode !== 0
   })
   const copiers = running.filter(({ service }) => copies.some((copy) => twinOf(copierOf(copy.service)) === service))
-  const statuses = await Array.fromAsync(copiers, async (copier) => {
-    const [mode, ageMs] = copierStatus.parse((await runIn(world, copier, ['firedrill-copy', 'status'])).split(' '))
-    return { service: copier.service, mode, copiedMs: sinceMs(originNs, await world.wan.clockNs()) - ageMs }
-  })
+  const following = await filterAsync(
+    copiers,
+    async (copier) => (await runIn(world, copier, ['firedrill-copy', 'status'])) === 'following',
+  )
   return {
     replicas: replicas.map(twinOf),
     remnants: remnants.flat(),
     oldPrimaries: [...new Set([...(earlier?.oldPrimaries ?? []), ...primaries])],
-    copiers: statuses.filter(({ mode }) => mode === 'following').map(({ service }) => service),
+    copiers: following.map(({ service }) => service),
     proxies: proxies.map(writerOf),
     isTrafficMoved: await isDrained(world, regionA),
-    copiedMs:
-      earlier?.copiedMs ?? (statuses.length === 0 ? undefined : Math.min(...statuses.map(({ copiedMs }) => copiedMs))),
   }
 }
 
@@ -72,7 +59,7 @@ export async function observeTakeover(scope: ObserverScope): Promise<Observation
   const world = scope.world as ComposeWorld
   if (scope.runbook.failover === undefined) return undefined
   const containerNames = Object.fromEntries((await world.containers()).map(({ service, name }) => [service, name]))
-  let takeover: Reading | undefined
+  let takeover: Takeover | undefined
   /** The path of the failover that `takeover` describes. */
   let observedAt: string | undefined
   /** Set once the next command is due, which changes the same services. */
@@ -89,7 +76,7 @@ export async function observeTakeover(scope: ObserverScope): Promise<Observation
       isFinal = false
     } else if (takeover !== undefined && !isFinal && (isDue || !isSettled))
       takeover = await readTakeover(world, scope, takeover)
-    return { copiedMs: takeover?.copiedMs, custom: { takeover, containerNames } satisfies RegionEvidence }
+    return { custom: { takeover, containerNames } satisfies RegionEvidence }
   }
   return {
     read: (record) => read(record, { isDue: false }),

@@ -127,13 +127,26 @@ const refusals: readonly (readonly [topology: string, service: string, message: 
   ['hosts: { local: lab-2 }', '', /hosts.local: expected one of a, b/],
   ['second-region: { delay: soon }', '', /second-region.delay: /],
   ['', '  app-b: { image: shop }\n', /needs this name/],
-  ['second-region: { replicate: [mail] }', '', /replicates only Postgres.*mail starts empty/],
+  ['second-region: { replicate: [mail] }', '', /replicates only Postgres.*under "copy"/],
   ['second-region: { copy: [ap:/uploads] }', '', /ap is not a service/],
   ['second-region: { copy: [app:uploads] }', '', /an absolute path/],
   ['second-region: { copy: [app:/uploads/../etc] }', '', /an absolute path/],
   ['second-region: { copy: [db:/var/lib/postgresql] }', '', /a copy would damage it/],
   ['second-region: { first-region-only: [app] }', '', /receives the workload/],
-  ['second-region: { first-region-only: [db] }', '', /needs a required Postgres/],
+  ['second-region: { pattern: active-passive, first-region-only: [db] }', '', /needs a required Postgres/],
+  ['second-region: { backups: /backups }', '', /belongs to the pattern backup/],
+  ['second-region: { pattern: backup, backups: /backups, from-backup: missing }', '', /missing is no folder/],
+  ['second-region: { pattern: backup, from-backup: . }', '', /state the path at which your restore expects/],
+  [
+    'second-region: { pattern: backup, backups: /backups, from-backup: ., copy: [app:/a] }',
+    '',
+    /bring all files itself/,
+  ],
+  [
+    'second-region: { pattern: backup, backups: /backups, from-backup: . }\nallow: { mail: [privileged] }',
+    '',
+    /could pass people's data on/,
+  ],
 ]
 for (const [topology, service, message] of refusals)
   void test(`a second region is refused for ${(topology || service).trim()}`, (context) =>

@@ -1,5 +1,5 @@
 // Turns the definition of an app in one region into that of the same app in two. Pure.
-import { databaseOf } from '#databases/registry.ts'
+import { dirname, resolve } from 'node:path'
 import { loginOf } from '#databases/replication.ts'
 import { memberUrl, parseDatabaseUrl } from '#databases/url.ts'
 import { checkLayout } from '#plan/topology/layout-problems.ts'
@@ -14,17 +14,16 @@ import { isWithinPath } from '#util/paths.ts'
 import { withPublicNames } from '#util/secrets.ts'
 import type { Outline } from '#compose/load/outline.ts'
 import type { ComposeTopology, Instance, ManagedStore } from '#compose/topology.ts'
-import { generateSecondRegion, listTwinned, type RegionPlan } from './generate.ts'
+import { generateSecondRegion, listBackupWriters, listTwinned, type RegionPlan } from './generate.ts'
 import { checkSecondRegion } from './refusals.ts'
 import type { Definition } from '#compose/load/definition.ts'
 
 function planOf({ settings, topology }: Definition, secondRegion: SecondRegion): RegionPlan {
-  const stores = secondRegion.replicated.map((name) => {
-    const url = parseDatabaseUrl(settings.dependencies[name]!.url!)
-    return [name, { url, dumps: databaseOf(url.scheme).replication!.dumps }] as const
-  })
+  const urls = secondRegion.replicated.map(
+    (name) => [name, parseDatabaseUrl(settings.dependencies[name]!.url!)] as const,
+  )
   const jobs = topology.instances.filter(({ role }) => role === 'job').map(({ source }) => source)
-  return { ...secondRegion, stores: Object.fromEntries(stores), jobs, outside: settings.outside }
+  return { ...secondRegion, urls: Object.fromEntries(urls), jobs, outside: settings.outside }
 }
 
 /** The layout of the two regions. The clients are outside both, so that they outlast the loss of either. */
@@ -43,7 +42,7 @@ function layoutOf({ file, settings }: Definition): Layout {
 
 function outlineOf(outline: Outline, plan: RegionPlan): Outline {
   const project = generateSecondRegion(outline.project, plan)
-  const originalOf = (name: string): string => name.replace(/(-dump|-writer)?(-copy)?(-b)?$/, '')
+  const originalOf = (name: string): string => name.replace(/(-writer)?(-copy)?(-b)?$/, '')
   return {
     ...outline,
     project,
@@ -110,8 +109,13 @@ function dependenciesOf(
  * The settings of the load clients. Each has the user's workload, in which the stack's names mean the services of its
  * nearest region.
  */
-function clientsOf({ clients, settings }: Definition, layout: Layout, database: string): Definition['clients'] {
+function clientsOf(
+  { clients, settings }: Definition,
+  layout: Layout,
+  database: string | undefined,
+): Definition['clients'] {
   const { driver } = Object.values(clients)[0]!
+  if (database === undefined) return mapSites(areasOf(layout), () => ({ driver, replicas: [], members: [] }))
   const url = settings.dependencies[database]!.url!
   const memberOf = (service: string) => ({
     service,
@@ -130,7 +134,7 @@ function clientsOf({ clients, settings }: Definition, layout: Layout, database: 
   }))
 }
 
-/** A copy leaves out the accepted paths within it, such as the files of a running database. */
+/** A copy leaves out the accepted paths within it, such as logs. */
 function copiesOf({ settings }: Definition): SecondRegion['copies'] {
   return settings['second-region'].copy.map((copy) => {
     const inner = acceptedPathsOf(settings.accept, copy.service).filter((path) => isWithinPath(copy.path, path))
@@ -138,8 +142,10 @@ function copiesOf({ settings }: Definition): SecondRegion['copies'] {
   })
 }
 
-function traitsOf(secondRegion: SecondRegion, instances: readonly Instance[]): StackTraits {
-  const { pattern, replicated, copies } = secondRegion
+function traitsOf({ settings }: Definition, secondRegion: SecondRegion, instances: readonly Instance[]): StackTraits {
+  const { pattern, replicated, copies, fromBackup } = secondRegion
+  const { account, 'keep-text': keepsText } = settings['second-region']
+  const hasRealData = fromBackup !== undefined
   const names = instances.filter(({ isGenerated }) => !isGenerated).map(({ service }) => service)
   const twinned = names.filter((name) => names.includes(twinOf(name)))
   return {
@@ -148,6 +154,10 @@ function traitsOf(secondRegion: SecondRegion, instances: readonly Instance[]): S
     replacesConnections: true,
     laggingStores: replicated,
     backupWithinMs: pattern === 'backup' || copies.length > 0 ? maxDataAgeMs(secondRegion) : undefined,
+    restoresBackup: pattern === 'backup' || undefined,
+    hasRealData: hasRealData || undefined,
+    lacksAccount: (hasRealData && account === undefined) || undefined,
+    withholdsText: (hasRealData && !keepsText) || undefined,
     standbyServices: Object.fromEntries(twinned.map((name) => [name, twinOf(name)])),
   }
 }
@@ -167,6 +177,10 @@ export function withSecondRegion(definition: Definition): Definition {
     replicated,
     logins: Object.fromEntries(logins),
     copies: copiesOf(definition),
+    backups: stated.backups,
+    backupWriters:
+      stated.backups === undefined ? undefined : listBackupWriters(definition.outline.project, stated.backups),
+    fromBackup: stated['from-backup'] && resolve(dirname(definition.file.path), stated['from-backup']),
     intervalMs: stated.interval,
     firstRegionOnly: stated['first-region-only'],
   }
@@ -178,7 +192,7 @@ export function withSecondRegion(definition: Definition): Definition {
     names.flatMap((name) => (instances.some(({ service }) => service === twinOf(name)) ? [name, twinOf(name)] : name))
   const { hosts, port } = topology.entryPoints!
   const entry = Object.values(hosts)[0]!
-  const traits = traitsOf(secondRegion, instances)
+  const traits = traitsOf(definition, secondRegion, instances)
   const rpo = traits.backupWithinMs ?? replicaRpoMs
   // Without a write, no RPO can be measured.
   const objectives =
@@ -191,7 +205,7 @@ export function withSecondRegion(definition: Definition): Definition {
       definition.secrets,
       logins.flatMap(([, login]) => [login.user, login.database]),
     ),
-    clients: clientsOf(definition, layout, secondRegion.replicated[0]!),
+    clients: clientsOf(definition, layout, replicated[0]),
     topology: {
       ...topology,
       ...layout,
@@ -205,7 +219,7 @@ export function withSecondRegion(definition: Definition): Definition {
       bypassed: withTwins(topology.bypassed),
       entryPoints: { hosts: { [regionA]: entry, [regionB]: twinOf(entry) }, port },
       appOrigin: topology.appOrigin!.replace(/\.local\b/, `.${regionA}`),
-      roleProbe: 'client',
+      roleProbe: replicated.length === 0 ? 'none' : 'client',
       steering: 'glb',
       defaults: { ...topology.defaults, objectives },
     },

@@ -1,6 +1,6 @@
 // Derives a compose project with two regions from one with a single region. Pure.
 import { listExtraHosts } from '#compose/build/host-names.ts'
-import { type Dumps, loginOf, passwordVariable, scriptOf } from '#databases/replication.ts'
+import { passwordVariable, scriptOf } from '#databases/replication.ts'
 import type { DatabaseUrl } from '#schema/topology/database-url.ts'
 import { type SecondRegion, twinOf } from '../topology.ts'
 import { attachmentsOf } from '#compose/build/addresses.ts'
@@ -13,8 +13,8 @@ import {
 } from '#compose/load/compose-model.ts'
 
 export interface RegionPlan extends SecondRegion {
-  /** The administrator's URL and the dump commands of each replicated store. */
-  readonly stores: Readonly<Record<string, { readonly url: DatabaseUrl; readonly dumps?: Dumps | undefined }>>
+  /** The administrator's URL of each replicated store. */
+  readonly urls: Readonly<Record<string, DatabaseUrl>>
   readonly jobs: readonly string[]
   /** The services and volumes that belong to no region. */
   readonly outside: readonly string[]
@@ -27,15 +27,12 @@ const replicationNetwork = 'between-regions'
 export const homeNameOf = (service: string): string => `${service}-a`
 /** The name of the service that runs rsync on another service's volumes. Region b has a copy of it, its twin. */
 export const copierOf = (service: string): string => `${service}-copy`
-/**
- * The name of the service that dumps a store. It runs beside the store, because a dump takes hundreds of round trips. A
- * copier takes the dump to region b.
- */
-export const dumperOf = (store: string): string => `${store}-dump`
 /** The name of the proxy that has the store's names in region b, and leads to its primary. */
 export const writerOf = (store: string): string => twinOf(`${store}-writer`)
 
-const dumpPollMs = 1000
+/** The volume behind `backups`. */
+export const backupVolume = 'firedrill-backups'
+/** With the pattern `backup`, each database shares this folder with its twin. */
 export const dumpFolder = '/dumps'
 export const dumpFile = `${dumpFolder}/latest.sql`
 const writerConfig = '/tmp/haproxy.cfg'
@@ -55,7 +52,7 @@ const dependsOn = ({ depends_on: stated, links }: ComposeService): ComposeServic
  * run on a replica.
  */
 function fillsVolume({ services }: ComposeProject, { jobs }: RegionPlan, job: string): boolean {
-  const written = writableSourcesOf(services[job]!)
+  const written = writableSourcesOf(services[job]!).filter((source) => source !== backupVolume)
   return Object.entries(services).some(
     ([name, { volumes, volumes_from: lenders }]) =>
       !jobs.includes(name) &&
@@ -96,7 +93,11 @@ function twinService(project: ComposeProject, plan: RegionPlan, name: string): C
   for (const key of ['network_mode', 'pid', 'ipc'])
     if (typeof service[key] === 'string') service[key] = service[key].replace(/(?<=^service:).+/, rename)
   for (const mount of service.volumes)
-    if (mount.type === 'volume' && mount.source !== undefined && !plan.outside.includes(mount.source))
+    if (
+      mount.type === 'volume' &&
+      mount.source !== undefined &&
+      ![...plan.outside, backupVolume].includes(mount.source)
+    )
       mount.source = twinOf(mount.source)
   const awaited = Object.entries(dependsOn(project.services[name]!)).filter(([other]) => twinned.includes(other))
   return {
@@ -110,23 +111,13 @@ function twinService(project: ComposeProject, plan: RegionPlan, name: string): C
   }
 }
 
-interface Copy {
-  /** The services with the volumes, in region a and in region b. */
-  readonly lenders: readonly [string, string]
-  readonly paths: readonly string[]
-  /** The paths within `paths` that are left out. */
-  readonly skipped?: readonly string[]
-  readonly intervalMs: number
-  /** Set if the standby has files of its own, which a copy must not delete. */
-  readonly isMerged?: boolean
-}
-
-function copiers({ lenders, paths, skipped = [], intervalMs, isMerged }: Copy): Services {
+/** The two services that copy these paths of a service, with the volumes of region a and with those of region b. */
+function copiers({ pattern }: RegionPlan, service: string, copies: SecondRegion['copies']): Services {
   const environment = {
-    PATHS: paths.join('\n'),
-    SKIPPED: skipped.join('\n'),
-    INTERVAL: intervalMs / 1000,
-    OPTIONS: isMerged ? '--update' : '--delete-delay',
+    PATHS: copies.map(({ path }) => path).join('\n'),
+    SKIPPED: copies.flatMap(({ skipped = [] }) => skipped).join('\n'),
+    // That standby has files of its own, which a copy must not delete.
+    MERGED: pattern === 'one-writer' ? 'yes' : '',
   }
   const copier = (lender: string, peer: string) =>
     composeService.parse({
@@ -136,38 +127,40 @@ function copiers({ lenders, paths, skipped = [], intervalMs, isMerged }: Copy): 
       networks: [replicationNetwork],
       environment: { PEER: peer, ...environment },
     })
-  const name = copierOf(lenders[0])
-  return { [name]: copier(lenders[0], twinOf(name)), [twinOf(name)]: copier(lenders[1], name) }
+  const name = copierOf(service)
+  return { [name]: copier(service, twinOf(name)), [twinOf(name)]: copier(twinOf(service), name) }
 }
 
-const dumpVolume = (source: string) => ({ type: 'volume', source, target: dumpFolder })
-
-function dumper(
-  { image, build, platform, pull_policy: pullPolicy }: ComposeService,
-  { stores, intervalMs }: RegionPlan,
-  store: string,
-): ComposeService {
-  const { url, dumps } = stores[store]!
-  const dump = dumps!.script(loginOf(url, homeNameOf(store)), 'next')
-  const loop = `while :; do sleep ${intervalMs / 1000} & sh -c "$1" && mv next ${dumpFile}; wait; done`
-  return composeService.parse({
-    image,
-    build,
-    platform,
-    pull_policy: pullPolicy,
-    init: true,
-    user: 'root',
-    working_dir: dumpFolder,
-    entrypoint: ['sh', '-c', loop, 'sh', dump],
-    healthcheck: { disable: true },
-    environment: { [passwordVariable]: url.password },
-    volumes: [dumpVolume(dumperOf(store))],
-    networks: [replicationNetwork],
-  })
+/** The volumes and the host's folders that the user's own file mounts at the path of the backups. */
+function findBackupSources({ services }: ComposeProject, path: string): readonly string[] {
+  const mounts = Object.values(services).flatMap(({ volumes }) => volumes)
+  return mounts.flatMap(({ source, target }) => (target === path && source !== undefined ? source : []))
 }
 
-function writer(networks: ComposeService['networks'], { stores }: RegionPlan, store: string): ComposeService {
-  const { port } = stores[store]!.url.hosts[0]!
+export function listBackupWriters(project: ComposeProject, path: string): readonly string[] {
+  const sources = findBackupSources(project, path)
+  const writes = (name: string): boolean =>
+    writableSourcesOf(project.services[name]!).some((source) => sources.includes(source))
+  return Object.keys(project.services).filter(writes)
+}
+
+/** Mounts one volume at this path in every service, in place of whatever the user's file mounts there. */
+function withBackupVolume(project: ComposeProject, path: string): ComposeProject {
+  const replaced = findBackupSources(project, path)
+  const services = structuredClone(project.services)
+  for (const service of Object.values(services)) {
+    service.volumes = service.volumes.map((mount) => {
+      if (mount.target !== path && !replaced.includes(mount.source ?? '')) return mount
+      return { type: 'volume', source: backupVolume, target: mount.target, read_only: mount.read_only }
+    })
+    if (service.volumes.every(({ target }) => target !== path))
+      service.volumes.push({ type: 'volume', source: backupVolume, target: path })
+  }
+  return { ...project, services }
+}
+
+function writer(networks: ComposeService['networks'], { urls }: RegionPlan, store: string): ComposeService {
+  const { port } = urls[store]!.hosts[0]!
   const lines = [
     'global',
     'maxconn 2000',
@@ -211,14 +204,15 @@ export const leadsTo = (host: string): readonly string[] => ['grep', '-q', `^ser
  * Generates the project. Region a consists of the user's services. Region b has a twin of each, with its own networks
  * and volumes, and with the original's names as aliases. The world gives each region its own copy of a bind mount.
  */
-export function generateSecondRegion(project: ComposeProject, plan: RegionPlan): ComposeProject {
+export function generateSecondRegion(stated: ComposeProject, plan: RegionPlan): ComposeProject {
+  const project = plan.backups === undefined ? stated : withBackupVolume(stated, plan.backups)
   const services: Services = structuredClone(project.services)
   for (const name of listTwinned(project, plan)) services[twinOf(name)] = twinService(project, plan, name)
   for (const name of [...plan.firstRegionOnly, ...plan.outside].filter((service) => service in project.services))
     services[name]!.networks = { ...attachmentsOf(services[name]!), ...twinNetworks(project, name) }
   for (const store of plan.replicated) {
     const [original, twin] = [services[store]!, services[twinOf(store)]!]
-    for (const server of [original, twin]) server.environment[passwordVariable] = plan.stores[store]!.url.password
+    for (const server of [original, twin]) server.environment[passwordVariable] = plan.urls[store]!.password
     original.networks = { ...attachmentsOf(original), [replicationNetwork]: { aliases: [homeNameOf(store)] } }
     if (plan.pattern === 'one-writer') {
       services[writerOf(store)] = writer(twin.networks, plan, store)
@@ -228,21 +222,12 @@ export function generateSecondRegion(project: ComposeProject, plan: RegionPlan):
       twin.networks = {}
     }
     twin.networks[replicationNetwork] = { aliases: [] }
-    if (plan.pattern !== 'backup') continue
-    services[dumperOf(store)] = dumper(original, plan, store)
-    twin.volumes.push(dumpVolume(twinOf(dumperOf(store))))
-    const lenders = [dumperOf(store), twinOf(store)] as const
-    Object.assign(services, copiers({ lenders, paths: [dumpFile], intervalMs: dumpPollMs }))
+    for (const { volumes } of plan.pattern === 'backup' ? [original, twin] : [])
+      if (volumes.every(({ target }) => target !== dumpFolder))
+        volumes.push({ type: 'volume', source: `${store}-dump`, target: dumpFolder })
   }
-  for (const [service, own] of Map.groupBy(plan.copies, (copy) => copy.service)) {
-    const copy = {
-      paths: own.map(({ path }) => path),
-      skipped: own.flatMap(({ skipped = [] }) => skipped),
-      intervalMs: plan.intervalMs,
-      isMerged: plan.pattern === 'one-writer',
-    }
-    Object.assign(services, copiers({ lenders: [service, twinOf(service)], ...copy }))
-  }
+  for (const [service, own] of Map.groupBy(plan.copies, (copy) => copy.service))
+    Object.assign(services, copiers(plan, service, own))
 
   const used = Object.values(services)
   const volumes = { ...project.volumes }

@@ -1,4 +1,7 @@
 // Refuses the stacks for which a generated second region would be unsafe or would prove nothing.
+import { statSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { toPrintable } from '#schema/names.ts'
 import { databaseOf } from '#databases/registry.ts'
 import { RunbookInvalid } from '#plan/files/problems.ts'
 import { twinOf } from '../topology.ts'
@@ -65,7 +68,7 @@ function refuseServices({ file, outline, settings }: Definition): void {
         ['allow', name],
         `a failover starts ${name} without internet access. Build an image that needs none.`,
       )
-    const original = /^(.+?)(-a|-b|-writer-b|-dump|(-dump)?-copy(-b)?)$/.exec(name)?.[1]
+    const original = /^(.+?)(-a|-b|-writer-b|-copy(-b)?)$/.exec(name)?.[1]
     if (original !== undefined && outline.services.has(original))
       refuse(name, [], `the second region needs this name, as in ${twinOf(original)}. Rename the service.`)
   }
@@ -157,19 +160,29 @@ function chooseReplicated(definition: Definition): readonly ManagedStore[] {
       reject(
         file,
         path,
-        `firedrill replicates only Postgres, MySQL, MariaDB and Redis, which need a "url" under "dependencies". Otherwise, ${name} starts empty.`,
+        `firedrill replicates only Postgres, MySQL, MariaDB and Redis, which need a "url" under "dependencies". For another store, list its data folder under "copy".`,
       )
     if (single.includes(name))
       reject(file, path, `${name} exists in the first region only. Remove one of the two entries.`)
     return store
   })
   const stores = [...new Set([...databases, ...stated])]
-  if (databases.length === 0)
+  const runsStandby = pattern === 'active-passive' || pattern === 'one-writer'
+  if (runsStandby && databases.length === 0)
     reject(
       file,
-      ['dependencies'],
-      'a second region needs a required Postgres, MySQL, MariaDB or Redis with a "url", which it replicates.',
+      [key, 'pattern'],
+      `${pattern} needs a required Postgres, MySQL, MariaDB or Redis with a "url", which it replicates. Use pilot-light or backup.`,
     )
+  for (const [index, { service }] of runsStandby ? settings[key].copy.entries() : []) {
+    const isStore = dependencies.some((store) => store.service === service && !stores.includes(store))
+    if (isStore && !topology.apps?.includes(service))
+      reject(
+        file,
+        [key, 'copy', index],
+        `with ${pattern}, ${twinOf(service)} runs, so a copy would replace the files that it uses. Use pilot-light.`,
+      )
+  }
   for (const store of stores) {
     const { service: name } = store
     const service = outline.services.get(topology.instances.find((instance) => instance.service === name)!.source)!
@@ -190,11 +203,38 @@ function chooseReplicated(definition: Definition): readonly ManagedStore[] {
   return stores
 }
 
+function refuseBackupSettings({ file, settings }: Definition): void {
+  const { pattern, backups, copy, 'from-backup': folder } = settings[key]
+  for (const name of ['backups', 'from-backup'] as const)
+    if (settings[key][name] !== undefined && pattern !== 'backup')
+      reject(file, [key, name], 'this belongs to the pattern backup. Add "pattern: backup" under "second-region".')
+  if (folder === undefined) return
+  const path = [key, 'from-backup']
+  if (statSync(resolve(dirname(file.path), folder), { throwIfNoEntry: false })?.isDirectory() !== true)
+    reject(file, path, `${toPrintable(folder)} is no folder. Name the one that has the files of the backup.`)
+  if (backups === undefined)
+    reject(file, path, 'state the path at which your restore expects these files, as in "backups: /backups".')
+  if (copy.length > 0)
+    reject(
+      file,
+      [key, 'copy'],
+      'a real backup must bring all files itself. Add them to your backup, and remove this key.',
+    )
+  if (settings.hosts !== undefined) reject(file, ['hosts'], 'a real backup stays on this machine. Remove this key.')
+  for (const name of Object.keys(settings.allow))
+    reject(
+      file,
+      ['allow', name],
+      `with a real backup, ${name} could pass people's data on. Remove its permissions, or omit it.`,
+    )
+}
+
 /** Returns the stores to replicate. @throws RunbookInvalid */
 export function checkSecondRegion(definition: Definition): readonly ManagedStore[] {
   refuseLayout(definition)
   refuseLongInterval(definition)
   refuseServices(definition)
   refuseUnknownNames(definition)
+  refuseBackupSettings(definition)
   return chooseReplicated(definition)
 }

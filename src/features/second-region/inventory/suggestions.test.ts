@@ -49,14 +49,6 @@ test('one block settles every open part, and repeats the present entries', () =>
   })
 })
 
-test('the files of a running database are never suggested for a copy', () => {
-  const index = { ...uploads, path: '/index', databases: ['/index'] }
-  assert.deepEqual(blockOf(moved({ ...uploads, databases: ['/data/uploads/app.db'] }, index)), {
-    'second-region': { copy: ['app:/data/uploads'] },
-    accept: { parts: ['app:/data/uploads/app.db', 'app:/index'] },
-  })
-})
-
 test('any other folder outside the volumes is suggested only if a page may need it', () => {
   const items = [{ ...uploads, place: 'container' } as const, keys, { ...keys, path: '/srv/cache' }]
   const copiesFor = (...pages: Parameters<typeof compared>[0]) => blockOf(compared(pages, items))

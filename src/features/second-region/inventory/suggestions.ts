@@ -6,10 +6,8 @@ import {
   type Suggestion,
   type TransferSettings,
 } from '#judge/measure/state/suggestion.ts'
-import { isCopied, locationOf } from '#schema/record/app-state.ts'
+import { isCopied, isInOwnBackup, locationOf } from '#schema/record/app-state.ts'
 import type { SecondRegion } from '../topology.ts'
-
-const runningDatabase = 'a running database cannot be copied; accept it only if the app rebuilds it'
 
 /** A path that stayed accepted would be left out of the copy. */
 function suggestCopying(location: string): Suggestion {
@@ -24,27 +22,24 @@ function suggestReplicating({ location, item }: OpenPart): Suggestion {
 }
 
 function suggestForFiles({ location, item, isWanted }: OpenPart): readonly Suggestion[] {
-  const { service, path, place, databases = [] } = item
-  const ofDatabases = databases.map((database) =>
-    suggestAccepting(locationOf({ service, path: database }), runningDatabase),
-  )
-  if (databases.includes(path!)) return ofDatabases
-  if (isCopied(item))
-    return databases.length > 0 || isWanted
-      ? ofDatabases
-      : [suggestAccepting(location, 'only if the app may discard the copy')]
-  if (place === 'output')
+  if (isCopied(item)) return isWanted ? [] : [suggestAccepting(location, 'only if the app may discard the copy')]
+  if (item.place === 'output')
     return [suggestAccepting(location, 'only if the job may write other files; a key must be supplied instead')]
-  return [suggestCopying(location), ...ofDatabases]
+  return [suggestCopying(location)]
 }
 
 function suggest(part: OpenPart): readonly Suggestion[] {
   const { location, item, isWanted } = part
   if (isDisposable(item) && !isWanted)
     return [suggestAccepting(location, 'its name suggests that nobody needs this data')]
+  // The step that lacks this part is the team's own.
+  if (isInOwnBackup(item)) return []
   if (item.kind === 'files') return suggestForFiles(part)
   if (item.isReplicable) return [suggestReplicating(part)]
-  const condition = 'only if it may be lost; otherwise give it a "url" to replicate it, or list it as "outside"'
+  if (item.dataFolders !== undefined && !isCopied(item))
+    return item.dataFolders.map((path) => suggestCopying(locationOf({ service: item.service, path })))
+  const condition =
+    'only if it may be lost; otherwise give it a volume to copy or a "url" to replicate, or list it as "outside"'
   return [suggestAccepting(location, condition)]
 }
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Runbook } from '#schema/runbook/runbook.ts'
 import { regionB, type SecondRegion } from '../topology.ts'
-import { observeTransfer, transferOfFiles } from './transfers.ts'
+import { observeReplica, transferOfFiles } from './transfers.ts'
 
 const plan: SecondRegion = {
   pattern: 'pilot-light',
@@ -11,32 +12,23 @@ const plan: SecondRegion = {
   intervalMs: 10_000,
   firstRegionOnly: [],
 }
-const backup: SecondRegion = { ...plan, pattern: 'backup' }
-const failover = { region: regionB, isFailover: true }
-const emptyServer = { acceptsWrites: () => Promise.resolve(true), hasLoadedDump: () => Promise.resolve(false) }
 
 test('only the paths within a copy that it does not skip count as copied', () => {
-  const methodOf = (service: string, path: string): string => transferOfFiles(plan, service, path).method
+  const methodOf = (service: string, path: string): string => transferOfFiles(plan, {} as Runbook, service, path).method
   assert.equal(methodOf('app', '/data/uploads'), 'copy')
   assert.equal(methodOf('app', '/data/index'), 'none')
   assert.equal(methodOf('worker', '/data'), 'none')
 })
 
-test('a server that accepts writes has not taken over from a backup until its dump is loaded', async () =>
-  assert.partialDeepStrictEqual(await observeTransfer(backup, emptyServer, failover), {
-    method: 'dump',
-    hasTakenOver: false,
-  }))
-
-test('a planned move of the pattern backup needs a promotion, and no dump', async () =>
-  assert.partialDeepStrictEqual(await observeTransfer(backup, emptyServer, { ...failover, isFailover: false }), {
-    method: 'replica',
-    hasTakenOver: true,
-  }))
+test("the team's own backup is expected to bring every path that is not copied", () => {
+  const runbook = { backup: [] } as unknown as Runbook
+  assert.equal(transferOfFiles(plan, runbook, 'app', '/data').method, 'copy')
+  assert.partialDeepStrictEqual(transferOfFiles(plan, runbook, 'app', '/keys'), { method: 'backup', isOwn: true })
+})
 
 test('a replica that does not answer is neither promoted nor read-only', async () => {
-  const silent = { ...emptyServer, acceptsWrites: () => Promise.reject(new Error('connection refused')) }
-  assert.deepEqual(await observeTransfer(plan, silent, failover), {
+  const silent = { acceptsWrites: () => Promise.reject(new Error('connection refused')) }
+  assert.deepEqual(await observeReplica(silent, regionB), {
     method: 'replica',
     region: regionB,
     hasTakenOver: undefined,

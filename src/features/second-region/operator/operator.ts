@@ -6,28 +6,27 @@ import { convergeOverrides } from '#world/steering/traffic.ts'
 import { keepStopped, liftFence } from '#world/fence.ts'
 import { backlogReply } from '#schema/load/effect.ts'
 import { comparisonPhase, type StandbyFailure } from '../evidence.ts'
-import { locationOf } from '#schema/record/app-state.ts'
-import type { RestEvidence } from '#schema/record/manifests.ts'
 import type { CommandStep } from '#schema/record/timeline.ts'
 import { regionA, regionB, type SecondRegion } from '../topology.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { formatList } from '#schema/values.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
-import { retryUntilSuccess, throwIfInterrupted, waitUntil } from '#util/wait.ts'
+import { throwIfInterrupted, waitUntil } from '#util/wait.ts'
 import type { Definition } from '#compose/load/definition.ts'
 import type { ComposeWorld } from '#compose/health.ts'
 import { StartFailed, startStopped } from '#compose/start/start-order.ts'
 import { dataSetName } from '#compose/load/steering.ts'
 import type { Instance } from '#compose/topology.ts'
 import { runIn } from '#compose/run-in.ts'
-import { copierOf, dumperOf, pointWriterAt, writerOf } from '../generation/generate.ts'
+import { copierOf, dumpFolder, pointWriterAt, writerOf } from '../generation/generate.ts'
+import { listPlaces } from '../backup/places.ts'
+import { writeDumpSteps } from '../backup/default-steps.ts'
+import { FileCopies } from './copies.ts'
 import { instanceIn, ReplicatedStore } from './replicas.ts'
 import { readStandbyFailure } from '../standby/observer.ts'
 import { readPrimaryRegion, readServingRegions, readStandbyState, writeStandbyState } from './state.ts'
 
-/** The time allowed for a copier's rsync daemon to listen. */
-const retryMs = 10_000
 /** The time for workers to finish their jobs before a planned move, with and without a way to count them. */
 const drainMs = { counted: 30_000, uncounted: 2000 }
 
@@ -41,6 +40,7 @@ export class RegionOperator {
   readonly #listener: CommandListener
   readonly #signal: AbortSignal
   readonly #stores: readonly ReplicatedStore[]
+  readonly #copies: FileCopies
 
   constructor(world: ComposeWorld, definition: Definition, listener: CommandListener) {
     this.#world = world
@@ -49,6 +49,7 @@ export class RegionOperator {
     this.#listener = listener
     this.#signal = listener.signal ?? new AbortController().signal
     this.#stores = this.#plan.replicated.map((name) => new ReplicatedStore(world, definition, name, this.#signal))
+    this.#copies = new FileCopies(world, definition, this.#signal)
   }
 
   /**
@@ -87,31 +88,6 @@ export class RegionOperator {
     this.#listener.report(`region ${to} is the primary`)
   }
 
-  /** Brings every write and file of region a to region b. Returns the transfers that failed. */
-  async makeStandbyCurrent(): Promise<RestEvidence['staleTransfers']> {
-    const { pattern, replicated, copies } = this.#plan
-    const stale: RestEvidence['staleTransfers'][number][] = []
-    const attempt = (locations: readonly string[], work: Promise<void>): Promise<void> =>
-      work.catch((error: unknown) => {
-        throwIfInterrupted(this.#signal)
-        stale.push(...locations.map((location) => ({ location, reason: messageOf(error) })))
-      })
-    // A dump that is in progress may have begun before the last write.
-    const dumpAgain = async (): Promise<void> => {
-      await this.#stop(this.#named(replicated.map(dumperOf)), 0)
-      await this.#startDumping()
-    }
-    const ofStores =
-      pattern === 'backup'
-        ? [attempt(replicated, dumpAgain())]
-        : this.#stores.map((store) => attempt([store.name], store.catchUp(regionA, regionB)))
-    const ofFiles = [...Map.groupBy(copies, ({ service }) => service)].map(([service, own]) =>
-      attempt(own.map(locationOf), this.#copyNow(regionB, 'follow', [service])),
-    )
-    await settleAllOrThrow([...ofStores, ...ofFiles])
-    return stale
-  }
-
   get #hasStandbyApps(): boolean {
     return this.#plan.pattern === 'active-passive' || this.#plan.pattern === 'one-writer'
   }
@@ -133,14 +109,19 @@ export class RegionOperator {
     await this.#step('drain', `Stop the app in region ${formatList(serving)}`, () => this.#stopApps(serving))
     await this.#compareData(to, 'stopped', `Take a manifest of region ${from}`)
     await this.#step('catch-up', `Wait until region ${to} has every write and file`, () =>
-      settleAllOrThrow([...this.#stores.map((store) => store.catchUp(from, to)), this.#copyNow(to, 'finish')]),
+      settleAllOrThrow([
+        ...this.#stores.map((store) => store.catchUp(from, to)),
+        this.#copies.copy(from, to, 'finish'),
+      ]),
     )
     await this.#compareData(to, 'current', `Check that the data of region ${from} stands still`)
-    await this.#step('fence', `Stop ${formatList(namesOf(this.#storesIn(from)))}`, async () => {
-      await writeStandbyState(this.#world, { hasStandby: false })
-      await this.#stop(this.#storesIn(from))
-    })
-    await this.#promote(to)
+    await writeStandbyState(this.#world, { hasStandby: false })
+    if (this.#stores.length > 0) {
+      await this.#step('fence', `Stop ${formatList(namesOf(this.#storesIn(from)))}`, () =>
+        this.#stop(this.#storesIn(from)),
+      )
+      await this.#promote(to)
+    }
     await this.#compareData(to, 'promoted', `Compare the data of region ${to}`)
     await this.#serveFrom(to)
   }
@@ -155,7 +136,7 @@ export class RegionOperator {
   async #makeStandby(appStarted?: Promise<unknown>): Promise<void> {
     const { pattern } = this.#plan
     if (pattern === 'backup')
-      await settleAllOrThrow([this.#startCopying(regionA, regionB, appStarted), this.#startDumping()])
+      await settleAllOrThrow([this.#startCopying(regionA, regionB, appStarted), this.#prepareBackups()])
     else await this.#createReplicas(regionA, regionB, appStarted)
     await appStarted
     await writeStandbyState(this.#world, { hasStandby: true })
@@ -171,6 +152,7 @@ export class RegionOperator {
   /** Also starts copying the files, because a replica may need one of them, such as a key, when it starts. */
   async #createReplicas(from: Region, to: Region, appStarted?: Promise<unknown>): Promise<void> {
     const copying = this.#startCopying(from, to, appStarted)
+    if (this.#stores.length === 0) return copying
     const title = `Make ${formatList(namesOf(this.#storesIn(to)))} a replica, from a snapshot of region ${from}`
     const replicating = this.#step('replication', title, async () => {
       await settleAllOrThrow(this.#stores.map((store) => store.createReplica(from, to, copying)))
@@ -180,14 +162,14 @@ export class RegionOperator {
     await settleAllOrThrow([copying, replicating])
   }
 
-  async #startDumping(): Promise<void> {
-    const title = `Dump ${formatList(this.#plan.replicated)} to region ${regionB} periodically`
-    await this.#step('replication', title, async () => {
-      await liftFence(this.#world, this.#named(this.#plan.replicated.map(dumperOf)))
-      for (const store of this.#stores) await store.startDumping()
-      const dumpers = this.#plan.replicated.map(dumperOf)
-      await this.#launch([...this.#copiersIn(regionA, dumpers), ...this.#copiersIn(regionB, dumpers)])
-      await this.#copyNow(regionB, 'follow', dumpers)
+  /** Opens the places for backups to every user, and makes the first dumps, with which a person can practice the plan. */
+  async #prepareBackups(): Promise<void> {
+    await this.#step('replication', `Prepare region ${regionB} for a restore`, async () => {
+      const own = listPlaces(this.#definition).filter(({ path }) => path === dumpFolder || path === this.#plan.backups)
+      await settleAllOrThrow(own.map(({ owner, path }) => this.#world.shareFolder(owner, path)))
+      await settleAllOrThrow(this.#stores.map((store) => store.prepareRestore()))
+      for (const { exec } of writeDumpSteps(this.#plan))
+        await runIn(this.#world, instanceIn(this.#world, regionA, exec.in), ['sh', '-c', exec.command])
     })
   }
 
@@ -272,20 +254,15 @@ export class RegionOperator {
     if (this.#world.topology.effect !== undefined) await waitUntil(poll, drainMs.counted, this.#signal)
   }
 
-  /** @param services by default those with an entry in `copy` */
-  #copiersIn(region: Region, services = this.#plan.copies.map(({ service }) => service)): readonly Instance[] {
-    return [...new Set(services)].map((service) => instanceIn(this.#world, region, copierOf(service)))
-  }
-
   async #startCopying(from: Region, to: Region, appStarted?: Promise<unknown>): Promise<void> {
     const { copies } = this.#plan
     if (copies.length === 0) return
     for (const store of this.#stores) await store.checkCopies(from)
     await this.#step(
       'replication',
-      `Copy ${formatList(copies.map(({ service, path }) => `${service}:${path}`))} to region ${to} periodically`,
+      `Copy ${formatList(copies.map(({ service, path }) => `${service}:${path}`))} to region ${to}`,
       async () => {
-        await this.#launch([...this.#copiersIn(from), ...this.#copiersIn(to)])
+        await this.#launch([...this.#copies.copiersIn(from), ...this.#copies.copiersIn(to)])
         await appStarted
         for (const [index, { service, path }] of copies.entries()) {
           const { exitCode } = await this.#world.exec(instanceIn(this.#world, from, copierOf(service)), [
@@ -299,16 +276,9 @@ export class RegionOperator {
             this.#definition.file.describe({ path: ['second-region', 'copy', index], message }),
           )
         }
-        await this.#copyNow(to, 'follow')
+        await this.#copies.copy(from, to, 'follow')
       },
     )
-  }
-
-  /** @param command whether the copiers go on periodically, or stop afterwards */
-  async #copyNow(to: Region, command: 'follow' | 'finish', services?: string[]): Promise<void> {
-    const copiers = this.#copiersIn(to, services)
-    const copy = () => Promise.all(copiers.map((copier) => runIn(this.#world, copier, ['firedrill-copy', command])))
-    await retryUntilSuccess(copy, retryMs, { signal: this.#signal })
   }
 
   #instancesIn(region: Region): readonly Instance[] {

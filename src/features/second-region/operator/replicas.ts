@@ -20,7 +20,7 @@ import { runIn } from '#compose/run-in.ts'
 import { findOwnPaths } from '#compose/state/store-mounts.ts'
 import type { Instance } from '#compose/topology.ts'
 import type { ReplicaRemnant } from '../evidence.ts'
-import { dumperOf, dumpFile, homeNameOf } from '../generation/generate.ts'
+import { homeNameOf } from '../generation/generate.ts'
 import { refuseCopyOfData } from '../generation/refusals.ts'
 
 const pollIntervalMs = 100
@@ -126,23 +126,15 @@ export class ReplicatedStore {
     return remnants
   }
 
-  async hasLoadedDump(region: Region): Promise<boolean> {
-    return this.#replication.dumps!.wasLoaded(this.#serverIn(region))
-  }
-
   async listUnloggedTables(region: Region): Promise<readonly string[]> {
     return (await this.#replication.listUnloggedTables?.(this.#serverIn(region))) ?? []
   }
 
-  /** Deletes the data of region b, and resolves once region a has made a new dump. */
-  async startDumping(): Promise<void> {
-    const dumper = this.#world.topology.instances.find(({ service }) => service === dumperOf(this.name))!
+  /** Deletes the data of region b, into which a failover loads a dump. */
+  async prepareRestore(): Promise<void> {
     await this.#replication.dumps!.checkRights(this.#serverIn(regionA))
     const folder = await this.#replication.dataFolder!.find(this.#serverIn(regionA))
     await this.#runInStopped(this.instanceIn(regionB), '[ ! -d "$1" ] || find "$1" -mindepth 1 -delete', folder)
-    await this.#runInStopped(dumper, 'rm -f "$1"', dumpFile)
-    await this.#world.launch(dumper)
-    await this.#waitFor(dumper, 'complete a dump', () => errorsOf(runIn(this.#world, dumper, ['test', '-e', dumpFile])))
   }
 
   /** Copies the data folder. The copy is in the state that a crash would leave, from which every database recovers. */

@@ -11,7 +11,14 @@ import type { DrillRecord } from '../record.ts'
 import { findAcceptedCrashes, findLostInCrash, presumeLost } from './accepted-loss.ts'
 import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
 import { hasCachedReads } from './downtime.ts'
-import { type AckedWrite, ackedWrites, type ClientOperation, findMisses, identityOf } from './operations.ts'
+import {
+  type AckedWrite,
+  ackedWrites,
+  type ClientOperation,
+  findMisses,
+  hasTimedOut,
+  identityOf,
+} from './operations.ts'
 import { findPauses, type Pause } from './pauses.ts'
 
 export interface History extends WorkloadResult {
@@ -23,6 +30,7 @@ export interface History extends WorkloadResult {
   readonly missing: string | null
   /**
    * The operations, without the stale or failed reads of lost writes. A lost write counts once as data loss, not again on every read.
+   * Those that a snapshot has held up are left out too.
    */
   readonly operations: readonly ClientOperation[]
   /** The acknowledged writes, including probe writes. Sorted by completion time, like `lost`. */
@@ -63,6 +71,15 @@ function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
   return operations
     .filter(isLate)
     .map(({ intendedMs, startedMs }) => ({ fromMs: intendedMs, toMs: startedMs ?? intendedMs }))
+}
+
+/** Whether an operation was slow, or timed out, only because firedrill paused the services for a snapshot. */
+function wasHeldBySnapshot(operation: ClientOperation, { evidence, runbook }: DrillRecord): boolean {
+  const { intendedMs, doneMs, outcome } = operation
+  const { p99 } = runbook['steady-state-hypothesis']
+  if (doneMs - intendedMs <= p99 || (outcome !== 'ok' && !hasTimedOut(operation, runbook.load.timeout))) return false
+  const overlapOf = ({ fromMs, toMs }: Span): number => Math.min(doneMs, toMs) - Math.max(intendedMs, fromMs)
+  return (evidence.snapshotPauses ?? []).some((pause) => doneMs - intendedMs - overlapOf(pause) <= p99)
 }
 
 /**
@@ -118,7 +135,10 @@ export function buildHistory(record: DrillRecord): History {
   const isOfFailingKey = ({ request, key, outcome, status }: ClientOperation): boolean =>
     request === 'read' && outcome !== 'ok' && typeof status === 'number' && failingKeys.has(key)
   const operations = account.operations.filter(
-    (operation) => !(operation.stale && isOfLostWrite(operation)) && !isOfFailingKey(operation),
+    (operation) =>
+      !(operation.stale && isOfLostWrite(operation)) &&
+      !isOfFailingKey(operation) &&
+      !wasHeldBySnapshot(operation, record),
   )
   const stalled = stalledSpans(record.stalls, record.originNs)
   // Workloads on shared keys write only to the first store, so the stores derived from it are not checked.

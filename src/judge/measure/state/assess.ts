@@ -1,7 +1,7 @@
 // Decides from a part's own files, traffic and settings whether it reached its successor in one move.
 import { hasTarget } from '#schema/journal/journal.ts'
 import type { PartState } from '#schema/journal/state.ts'
-import { type FileCounts, isCopied, isEmptyFolder, type StateItem } from '#schema/record/app-state.ts'
+import { type FileCounts, isCopied, isEmptyFolder, isInOwnBackup, type StateItem } from '#schema/record/app-state.ts'
 import { formatCount, formatList } from '#schema/values.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
@@ -32,6 +32,8 @@ export interface AssessedItem extends StateItem {
 const verified = (evidence: string): Assessment => ({ state: 'verified', evidence })
 const lost = (evidence: string): Assessment => ({ state: 'lost', evidence })
 const unverified = (evidence: string): Assessment => ({ state: 'unverified', evidence })
+
+export const contentsHint = 'to compare its data, state its "contents" under "dependencies"'
 
 const logFolder = /\/logs?(\/|$)/
 const disposableName =
@@ -92,8 +94,16 @@ function assessDatabase({ stack, lost: lostWrites, lostMarkers }: History): Asse
 
 function assessStore({ holder, successor, transfer }: StateItem, record: DrillRecord): Assessment {
   if (transfer === undefined) return unverified(`nothing shows that ${successor} has its data`)
-  if (transfer.method === 'copy')
-    return unverified('a copy of the files of a running store may be incomplete or corrupt')
+  if (transfer.method === 'copy') return unverified('a copy of its files may lack the data in its memory')
+  if (transfer.method === 'backup') {
+    if (record.evidence.stateAtRest !== undefined)
+      return { state: 'incidental', evidence: 'it was compared at rest', isExact: true }
+    return unverified(
+      record.runbook.case?.isAtRest
+        ? `nothing shows that it was restored; ${contentsHint}`
+        : 'only the case at rest compares its data',
+    )
+  }
   if (transfer.method === 'dump')
     return transfer.hasTakenOver
       ? verified('its dump was loaded')
@@ -148,10 +158,20 @@ function assessCopy(item: StateItem, files: FileCounts): Assessment {
   if (databases.length > 0)
     return unverified(`a copy of the running database in ${formatList(databases)} may be corrupt`)
   if (item.successor === null) return verified('the copy ran without an error')
-  if (files.overdue > files.total - files.missing - files.different)
+  // A server rewrites and removes its own files as soon as it starts.
+  if (!item.isOfServer && files.overdue > files.total - files.missing - files.different)
     return lost(`it was copied, but ${describeLoss(item, files)}`)
   if (files.missing === files.total) return unverified('it was copied, but none of its files was found afterwards')
-  return verified(`${describeFiles(files.total - files.missing, files)} arrived; those after the last copy are lost`)
+  return verified(`${describeFiles(files.total - files.missing, files)} arrived; changes after the last copy are lost`)
+}
+
+/** The case at rest proves that the backup has every file. Under load, the newest are expected to be missing. */
+function assessRestoredFolder(item: StateItem, files: FileCounts, { evidence }: DrillRecord): Assessment {
+  if (evidence.stateAtRest !== undefined)
+    return { state: 'incidental', evidence: 'it was compared at rest', isExact: true }
+  return files.missing === files.total
+    ? lost(describeLoss(item, files))
+    : unverified('only the case at rest compares its files')
 }
 
 function assessEmptyFolder(item: StateItem): Assessment {
@@ -171,12 +191,14 @@ function assessLooseFiles(item: StateItem, files: FileCounts): Assessment {
   )
 }
 
-function assessFiles(item: StateItem, { runbook: { objectives } }: DrillRecord): Assessment {
+function assessFiles(item: StateItem, record: DrillRecord): Assessment {
+  const { objectives } = record.runbook
   const { place, files } = item
   if (place === 'shared') return verified('both regions use the same volume')
   if (files === undefined) return unverified('its files could not be listed')
   if (isEmptyFolder(item)) return assessEmptyFolder(item)
   if (isCopied(item)) return assessCopy(item, files)
+  if (isInOwnBackup(item) && (place === 'volume' || place === 'file')) return assessRestoredFolder(item, files, record)
   const lostCount = files.missing + files.different
   if (files.arrived > 0 && files.oldestLostMs <= (objectives.rpo ?? 0))
     return verified(`${describeFiles(files.total - lostCount, files)} arrived`)
@@ -204,7 +226,7 @@ export function assessItem(item: StateItem, history: History): Assessment {
   if (item.stoppedSuccessor !== undefined) return lost('it does not keep running after the move')
   const assessment = assessTransfer(item, history)
   const { state, evidence } = assessment
-  if (state === 'verified') return assessment
+  if (state === 'verified' || assessment.isExact) return assessment
   if (isAccepted(item, history.record.runbook.topology)) return { state: 'accepted', evidence }
   return item.isOptionalCache ? { state: 'accepted', evidence: 'it is an optional cache' } : assessment
 }

@@ -2,6 +2,8 @@
 import { type PartState, partStates } from '#schema/journal/state.ts'
 import { isEmptyFolder, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { formatCount } from '#schema/values.ts'
+import { isWithinPath } from '#util/paths.ts'
+import { quoteOutput } from '#util/quoted-output.ts'
 import type { Drill } from '../measure.ts'
 import type { AssessedItem, Assessment } from './assess.ts'
 import { measureEarlierMoves, type Move } from './state.ts'
@@ -22,9 +24,21 @@ function findDoubt(item: AssessedItem, move: Move, { context: { record } }: Dril
   return undefined
 }
 
+function findDamage({ kind, service, path }: StateItem, { context: { record } }: Drill) {
+  const { damagedDatabases = [] } = record.evidence.appState ?? {}
+  return damagedDatabases.find(
+    (database) => kind === 'files' && database.service === service && isWithinPath(path!, database.path),
+  )
+}
+
 function withSymptoms(item: AssessedItem, move: Move, drill: Drill): Assessment & Pick<Part, 'isWanted'> {
   const { state, evidence, missingStep } = item.assessment
   if (missingStep !== undefined) return { ...item.assessment, isWanted: false }
+  const damaged = move === drill.moves.at(-1) && state !== 'accepted' && findDamage(item, drill)
+  if (damaged) {
+    const finding = `the database ${quoteOutput(damaged.path)} is damaged after the move: ${quoteOutput(damaged.finding)}`
+    return { state: 'lost', evidence: finding, isWanted: true }
+  }
   if (move.needed.includes(item)) {
     const { length } = move.broken.filter(({ namedFolders }) => namedFolders?.includes(locationOf(item)))
     return { state: 'lost', evidence: `${evidence}; ${formatCount(length, 'page')} broke without it`, isWanted: true }

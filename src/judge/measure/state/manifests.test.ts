@@ -4,6 +4,7 @@ import { resultOf } from '#schema/journal/rules.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
 import type { ComparedFolder, ComparedStore, RestEvidence } from '#schema/record/manifests.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
+import { b } from '#test/fixtures/layouts.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { withEvidence, withTopology } from '#test/fixtures/rules/records.ts'
 import { arrived, compared, copied, database, uploads } from '#test/fixtures/rules/state.ts'
@@ -73,6 +74,12 @@ const examples: readonly (readonly [title: string, Partial<RestEvidence>, verdic
     'never became current',
   ],
   ['a missing file', { afterMove: holders({}, { missing: 1 }) }, 'fail', '1 of 3 files is missing'],
+  [
+    'a lost permission',
+    { afterMove: holders({}, { notExecutable: 1 }) },
+    'fail',
+    '1 of 3 files is no longer executable',
+  ],
   ['a changed file', { afterMove: holders({}, { different: 2 }) }, 'fail', '2 of 3 files are different'],
   [
     'a file that both regions write',
@@ -92,6 +99,39 @@ for (const [title, evidence, verdict, text] of examples)
       texts.join('\n'),
     )
   })
+
+const inBackup: StateItem = { ...uploads, transfer: { method: 'backup', intervalMs: 10_000, region: b, isOwn: true } }
+const sqlite = { path: '/data/uploads/app.db', store: equal, damage: {}, hasLog: false }
+const withSqlite = (changes: object) => holders({}, { databases: [{ ...sqlite, ...changes }] })
+const lackedTable = { holder: 'app', path: sqlite.path, name: 'invoices', label: 'table invoices' }
+
+const backups: typeof examples = [
+  ['equal rows', {}, 'pass', '20,003 rows in 1 SQLite database'],
+  ['missing rows', { afterMove: withSqlite({ store: halved[0]!.store }) }, 'fail', 'orders lacks 10,000'],
+  ['damage', { afterMove: withSqlite({ damage: { after: 'page 3 is never used' } }) }, 'fail', 'is damaged after'],
+  ['earlier damage', { afterMove: withSqlite({ damage: { before: 'a', after: 'a' } }) }, 'unknown', 'even before'],
+  ['a copied log', { afterMove: withSqlite({ hasLog: true }) }, 'unknown', 'write-ahead log'],
+  [
+    'the log of a stopped app',
+    { afterMove: withSqlite({ hasLog: true }), stoppedForBackup: ['app'] },
+    'pass',
+    'SQLite database',
+  ],
+  ['fewer tables than a new installation', { lackedByBackup: [lackedTable] }, 'unknown', 'table invoices'],
+]
+
+for (const [title, evidence, verdict, text] of backups)
+  test(`a team's backup of SQLite with ${title} gives the verdict ${verdict}`, () => {
+    const journal = measure(recordAtRest({ afterMove: withSqlite({}), ...evidence }, [inBackup]))
+    assert.equal(journal.verdict, verdict)
+    assert.match(journal.state!.rows[0]!.evidence, new RegExp(text))
+  })
+
+test('an accepted part has the reason that the topology states', () => {
+  const accept = { ...nothingAccepted, parts: ['app:/data'], reasons: { 'app:/data': 'It is rebuilt.' } }
+  const { state } = measure(withTopology(recordAtRest({}, [uploads]), { accept }))
+  assert.partialDeepStrictEqual(state!.rows, [{ state: 'accepted', reason: 'It is rebuilt.' }])
+})
 
 test('the block accepts a table or a definition, but never the database', () => {
   const record = recordAtRest({

@@ -1,69 +1,14 @@
 // Decides from the manifests of a move or a restore whether each store, table and folder has arrived unchanged.
-import { isCopied, locationOf, type StateItem } from '#schema/record/app-state.ts'
-import type {
-  ChangedDefinition,
-  ComparedFolder,
-  ComparedHolder,
-  ComparedStore,
-  ComparedTable,
-  RestEvidence,
-} from '#schema/record/manifests.ts'
-import { formatCount, formatList } from '#schema/values.ts'
-import { sum } from '#util/distribution.ts'
+import { isCopied, isInOwnBackup, locationOf, type StateItem } from '#schema/record/app-state.ts'
+import { type ComparedFolder, type ComparedHolder, isSameTable, type RestEvidence } from '#schema/record/manifests.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { formatCount, formatFirstFew } from '#schema/values.ts'
+import { isWithinPath } from '#util/paths.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { History } from '../history/history.ts'
-import { isAccepted } from './accepted-parts.ts'
-import { type AssessedItem, type Assessment, assessItem } from './assess.ts'
-
-/** Something that one manifest has and the other lacks. */
-interface Difference {
-  /** The name by which `accept.tables` lists it. */
-  readonly name: string
-  readonly text: string
-  /** False if nothing is gone. */
-  readonly isLoss: boolean
-  readonly isOfRows: boolean
-}
-
-const isSameTable = ({ before, after, gone, added }: ComparedTable): boolean => before === after && gone + added === 0
-const number = (count: number): string => count.toLocaleString('en-US')
-
-function describeRows({ name, unit, before, after, gone, added }: ComparedTable): string {
-  const count = (rows: number): string => formatCount(rows, unit)
-  if (after === null && unit === 'row') return `the table ${name} is missing, with ${count(before!)}`
-  if (before === null && unit === 'row') return `the table ${name} is new`
-  const total = count(before ?? 0)
-  if (added === 0) return `${name} lacks ${number(gone)} of ${total}`
-  if (gone === 0) return `${name} has ${count(after!)} instead of ${number(before ?? 0)}`
-  if (gone === added) return `${number(gone)} of ${total} in ${name} ${gone === 1 ? 'differs' : 'differ'}`
-  return `${name} lacks ${number(gone)} of ${total}, and has ${formatCount(added, `other ${unit}`)}`
-}
-
-const predicates: Readonly<Record<ChangedDefinition['change'], string>> = {
-  missing: 'is missing',
-  changed: 'differs',
-  added: 'is new',
-  behind: 'would repeat its IDs',
-}
-
-function differencesOf(store: ComparedStore | undefined): readonly Difference[] {
-  const { tables = [], definitions = [] } = store ?? {}
-  const ofRows = tables
-    .filter((table) => !isSameTable(table))
-    .map((table) => ({
-      name: table.name,
-      text: describeRows(table),
-      isLoss: table.gone > 0 || table.after === null,
-      isOfRows: true,
-    }))
-  const ofDefinitions = definitions.map(({ name, label, change }) => ({
-    name,
-    text: `the ${label} ${predicates[change]}`,
-    isLoss: change !== 'added',
-    isOfRows: false,
-  }))
-  return [...ofRows, ...ofDefinitions]
-}
+import { isAccepted, isAcceptedTable } from './accepted-parts.ts'
+import { type AssessedItem, type Assessment, assessItem, contentsHint } from './assess.ts'
+import { countRows, describeEqualContents, type Difference, differencesOf, join, number } from './differences.ts'
 
 const holderIn = (holders: readonly ComparedHolder[] | undefined, item: StateItem): ComparedHolder | undefined =>
   holders?.find(({ holder }) => holder === item.holder)
@@ -72,15 +17,29 @@ const lost = (evidence: string): Assessment => ({ state: 'lost', evidence, isExa
 const unverified = (evidence: string): Assessment => ({ state: 'unverified', evidence, isExact: true })
 const verified = (evidence: string): Assessment => ({ state: 'verified', evidence, isExact: true })
 
-const keptChanging = 'although the app was held still'
+const describeChange = ({ hasRunForBackup }: RestEvidence): string =>
+  hasRunForBackup
+    ? 'changed during the backup, although no request was sent'
+    : 'kept changing although the app was held still'
 const afterStart = 'but the app may be the cause, because it ran before the comparison'
 const byCommands = "after the commands that followed the app's start"
-const maxClauses = 3
 
-function join(differences: readonly Difference[]): string {
-  const texts = differences.slice(0, maxClauses).map(({ text }) => text)
-  const more = differences.length - texts.length
-  return formatList(more > 0 ? [...texts, `${number(more)} more of its definitions differ`] : texts)
+type Lacked = NonNullable<RestEvidence['lackedByBackup']>
+
+/** The definitions and data that a real backup lacks in a store, in a folder, or in its SQLite databases. */
+function findLacked(item: StateItem, { lackedByBackup = [] }: RestEvidence): Lacked {
+  function isOwn({ path, name }: Lacked[number]): boolean {
+    if (item.path === undefined || path === undefined) return path === item.path
+    const isFolder = name.startsWith('/')
+    return isFolder ? path === item.path : isWithinPath(item.path, path)
+  }
+  return lackedByBackup.filter((lacked) => lacked.holder === item.holder && isOwn(lacked))
+}
+
+function describeLacked(lacked: Lacked): Assessment {
+  const tables = lacked.filter(({ name, label }) => label === `table ${name}`)
+  const labels = (tables.length > 0 ? tables : lacked).map(({ label }) => `the ${label}`)
+  return unverified(`the real backup lacks ${formatFirstFew(labels, 3)}, which the world has after its setup`)
 }
 
 /** One assessment for each name that differs in any comparison. The earliest explanation wins. */
@@ -99,19 +58,10 @@ function assessDifferences(item: StateItem, evidence: RestEvidence): ReadonlyMap
     else assessments.set(name, unverified(join(own)))
   }
   for (const name of byName(evidence.whileHeld).keys())
-    assessments.set(name, unverified(`${name} kept changing ${keptChanging}`))
+    assessments.set(name, unverified(`${name} ${describeChange(evidence)}`))
+  for (const [name, lacked] of Map.groupBy(findLacked(item, evidence), (definition) => definition.name))
+    if (assessments.get(name)?.state !== 'lost') assessments.set(name, describeLacked(lacked))
   return assessments
-}
-
-const countRows = (tables: readonly ComparedTable[]): number => sum(tables.map(({ before }) => before ?? 0))
-
-function describeEqualContents({ tables, definitionCount, definitions }: ComparedStore, omitted: ReadonlySet<string>) {
-  const equal = tables.filter(({ name }) => !omitted.has(name))
-  const rows = formatCount(countRows(equal), tables[0]?.unit ?? 'row')
-  if (tables[0]?.unit === 'key') return `its ${rows} are equal`
-  const equalCount =
-    definitionCount - definitions.filter(({ change }) => change === 'missing' || change === 'changed').length
-  return `${rows} in ${formatCount(equal.length, 'table')}, and ${formatCount(equalCount, 'definition')}, are equal`
 }
 
 /** The reason why the comparison of a store's tables would say nothing, if there is one. */
@@ -120,6 +70,7 @@ function assessWholeStore(item: StateItem, evidence: RestEvidence): Assessment |
   if (store === undefined)
     return unverified(`it could not be listed: ${storeError ?? 'its successor did not run in time'}`)
   const rowCount = countRows(store.tables)
+  if (rowCount === 0 && evidence.lackedByBackup !== undefined) return unverified('the real backup has no data for it')
   if (rowCount + store.definitionCount === 0) return unverified('the app stored nothing there')
   const unit = store.tables[0]?.unit ?? 'row'
   const hasNothing = rowCount > 0 && store.tables.every(({ before, after }) => !before || !after)
@@ -150,22 +101,68 @@ function assessStore(item: StateItem, evidence: RestEvidence, history: History):
   return [{ ...item, assessment: verified(parts.length === 0 ? equal : `its other ${equal}`) }, ...parts]
 }
 
+const fileChanges = { missing: 'missing', different: 'different', notExecutable: 'no longer executable' }
+
 /** An added file is no loss. Undefined if none is missing or different. */
 function describeFiles(folder: ComparedFolder | undefined, { ignoresContents = false } = {}): string | undefined {
   if (folder === undefined) return undefined
-  const counts = { missing: folder.missing, different: ignoresContents ? 0 : folder.different }
-  const clauses = (['missing', 'different'] as const).flatMap((kind) => {
+  const { missing, different, notExecutable = 0 } = folder
+  const counts = { missing, different: ignoresContents ? 0 : different, notExecutable }
+  const clauses = (['missing', 'different', 'notExecutable'] as const).flatMap((kind) => {
     if (counts[kind] === 0) return []
-    const clause = `${number(counts[kind])} of ${formatCount(folder.total, 'file')} ${counts[kind] === 1 ? 'is' : 'are'} ${kind}`
+    const clause = `${number(counts[kind])} of ${formatCount(folder.total, 'file')} ${counts[kind] === 1 ? 'is' : 'are'} ${fileChanges[kind]}`
     const example = folder.examples[kind]
     return example === undefined || example === folder.path ? clause : `${clause}, such as ${quoteOutput(example)}`
   })
   return clauses.length === 0 ? undefined : clauses.join(', and ')
 }
 
+/** The differences in the SQLite databases of a folder, apart from those of the accepted tables. */
+function databaseDifferencesOf(folder: ComparedFolder | undefined, topology: Topology): readonly Difference[] {
+  return (folder?.databases ?? []).flatMap(({ path, store }) =>
+    differencesOf(store)
+      .filter(({ name }) => !isAcceptedTable(name, topology))
+      .map((difference, index) => ({
+        ...difference,
+        text: index === 0 ? `in ${quoteOutput(path)}, ${difference.text}` : difference.text,
+      })),
+  )
+}
+
+/** Undefined if the folder's SQLite databases have arrived whole, or if it has none. */
+function assessDatabases(item: StateItem, folder: ComparedFolder, evidence: RestEvidence, topology: Topology) {
+  const { databases = [] } = folder
+  for (const { path, damage } of databases) {
+    const describe = (when: string, finding: string): string =>
+      `the database ${quoteOutput(path)} is damaged ${when}: ${quoteOutput(finding)}`
+    if (damage.before !== undefined) return unverified(describe('even before the loss', damage.before))
+    if (damage.after !== undefined) return lost(describe('after the move', damage.after))
+  }
+  const differences = databaseDifferencesOf(folder, topology)
+  if (differences.length > 0 && evidence.hasAppRun) return unverified(`${join(differences)}, ${afterStart}`)
+  if (differences.length > 0) return (differences.some(({ isLoss }) => isLoss) ? lost : unverified)(join(differences))
+  const lacked = findLacked(item, evidence).filter(({ name }) => !isAcceptedTable(name, topology))
+  if (lacked.length > 0) return describeLacked(lacked)
+  // SQLite's own ways to make a backup write one file, and it removes the log when the last connection closes.
+  const copied = databases.find(({ hasLog }) => hasLog)
+  if (!copied || !isInOwnBackup(item) || evidence.hasAppRun || evidence.stoppedForBackup?.includes(item.holder))
+    return undefined
+  return unverified(
+    `${quoteOutput(copied.path)} was restored with its write-ahead log, so its files were copied while the app could write to them, which can tear it; use SQLite's ".backup" or "VACUUM INTO"`,
+  )
+}
+
+function describeEqualFiles({ total, different, databases = [] }: ComparedFolder): string {
+  const equalCount = total - different
+  const files = `${number(equalCount)} of ${formatCount(total, 'file')} ${equalCount === 1 ? 'is' : 'are'} equal`
+  if (databases.length === 0) return files
+  const rows = formatCount(countRows(databases.flatMap(({ store }) => store?.tables.filter(isSameTable) ?? [])), 'row')
+  return `${files}, with ${rows} in ${formatCount(databases.length, 'SQLite database')}`
+}
+
 /** The manifests can only confirm or worsen what the inventory has found, because equal files prove no transfer. */
-function assessFolder(item: StateItem, found: Assessment, evidence: RestEvidence): Assessment {
-  const isRestored = item.successor === item.holder
+function assessFolder(item: StateItem, found: Assessment, evidence: RestEvidence, topology: Topology): Assessment {
+  const isRestored = item.successor === item.holder || isInOwnBackup(item)
   const isTransferred = isCopied(item) || isRestored || (item.place === 'volume' && found.state === 'verified')
   const isInVolume = isCopied(item) || item.place === 'volume' || item.place === 'file'
   if (!isTransferred || !isInVolume) return found
@@ -176,20 +173,27 @@ function assessFolder(item: StateItem, found: Assessment, evidence: RestEvidence
     return unverified(
       `its files could not be listed: ${holderIn(evidence.afterMove, item)?.filesError ?? 'no manifest has them'}`,
     )
+  const isRebuilt = item.isOfServer && isInOwnBackup(item) && folder.missing < folder.total
+  if (isRebuilt && folder.missing + folder.different > 0)
+    return unverified(`its server has other files; ${contentsHint}`)
+  if (folder.total > 0 && folder.missing === folder.total) return lost(describeFiles(folder)!)
   const held = folderIn(evidence.whileHeld)
-  if (held !== undefined && held.missing + held.different + held.added > 0)
-    return unverified(`its files kept changing ${keptChanging}`)
+  if (
+    held !== undefined &&
+    held.missing + held.different + held.added + databaseDifferencesOf(held, topology).length > 0
+  )
+    return unverified(`its files ${describeChange(evidence)}`)
   const loss = describeFiles(folder, { ignoresContents: evidence.hasMergedFiles })
   if (loss !== undefined)
     return evidence.hasAppRun && folder.missing === 0 ? unverified(`${loss}, ${afterStart}`) : lost(loss)
-  const laterLoss = describeFiles(folderIn(evidence.aroundCommands))
+  const ofDatabases = evidence.hasMergedFiles ? undefined : assessDatabases(item, folder, evidence, topology)
+  if (ofDatabases !== undefined) return ofDatabases
+  const later = folderIn(evidence.aroundCommands)
+  const laterLoss = describeFiles(later) ?? databaseDifferencesOf(later, topology)[0]?.text
   if (laterLoss !== undefined) return unverified(`${laterLoss} ${byCommands}`)
   const canBeVerified = found.state === 'verified' || (isRestored && !item.databases?.length)
   if (folder.total === 0 || !canBeVerified) return found
-  const equalCount = folder.total - folder.different
-  return verified(
-    `${number(equalCount)} of ${formatCount(folder.total, 'file')} ${equalCount === 1 ? 'is' : 'are'} equal`,
-  )
+  return verified(describeEqualFiles(folder))
 }
 
 /** The case under load judges these. */
@@ -203,10 +207,10 @@ function assessParts(item: StateItem, evidence: RestEvidence, history: History):
   const stale = evidence.staleTransfers.find(({ location }) => location === locationOf(item))
   if (stale !== undefined) return only(lost(`its transfer never became current: ${stale.reason}`))
   if (item.kind === 'service') return only(unjudged)
-  if (item.kind === 'files') return only(assessFolder(item, found, evidence))
+  if (item.kind === 'files') return only(assessFolder(item, found, evidence, history.record.runbook.topology))
   if (item.kind === 'table') return only(found)
   const isListed = holderIn(evidence.afterMove, item) !== undefined
-  if (!isListed && item.transfer?.method !== 'replica' && item.transfer?.method !== 'dump')
+  if (!isListed && !['replica', 'dump', 'backup'].includes(item.transfer?.method ?? ''))
     return only(item.isDatabase ? unjudged : found)
   const isCompared = holderIn(evidence.whileHeld, item)?.store ?? holderIn(evidence.whileHeld, item)?.storeError
   if (isCompared === undefined) return only(item.isDatabase ? unjudged : found)

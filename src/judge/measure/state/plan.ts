@@ -1,5 +1,5 @@
 // Suggests for each open part whether to transfer it or to accept it, as one block for the topology file.
-import { isEmptyFolder, type StateItem } from '#schema/record/app-state.ts'
+import { isEmptyFolder, isInOwnBackup, type StateItem } from '#schema/record/app-state.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
 import { withoutReplicaNumber } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
@@ -44,7 +44,12 @@ function suggestForEmptyFolder({ location, item }: Part): readonly Suggestion[] 
 function suggest(part: Part, topology: Topology, transfers: TransferSettings): readonly Suggestion[] {
   const { location, item } = part
   if (item.kind === 'table') {
-    const ofSteps = item.successor === item.holder ? 'add it to the backup' : "correct the recovery plan's scripts"
+    // The team's own backup has lost or damaged this data, so only the backup needs a change.
+    if (isInOwnBackup(item) && part.state === 'lost') return []
+    const ofSteps =
+      item.successor === item.holder || item.transfer?.method === 'backup'
+        ? 'add it to the backup'
+        : "correct the recovery plan's scripts"
     const remedy = item.transfer?.method === 'none' ? 'make it a logged table' : ofSteps
     const subject = item.isDefinition ? 'it' : 'its rows'
     return [

@@ -19,7 +19,8 @@ export function checkFiles({ evidence, runbook }: DrillRecord, acks: readonly Ac
     .flatMap(({ items }) => items)
     .flatMap((item) => {
       const isLasting = isCopied(item) || (item.place === 'volume' && !isAccepted(item, topology))
-      if (item.newFiles === undefined || !isLasting) return []
+      // A server's own files are unrelated to the number of writes, and its successor rewrites them.
+      if (item.newFiles === undefined || !isLasting || item.isOfServer) return []
       const { count, listedMs, receivedMs, faultMs } = item.newFiles
       const { length } = acks.filter(({ doneMs }) => doneMs < listedMs)
       if (length < policy.minControlWrites || count < length) return []

@@ -11,6 +11,7 @@ import { idleBeforeLoadMs } from '#schema/faults/database-failover.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { noOverrides } from '#schema/steering/commands.ts'
 import { keyPrefixOf } from '#util/keys.ts'
+import { hasPods } from '#world/registry.ts'
 import type { ExecutionContext } from '../../context.ts'
 import { describeInterruption, type Outcome, type Stage } from './stage.ts'
 
@@ -98,6 +99,8 @@ async function healAndEndLoad(
     await paths?.stop()
     if (isOnCourse()) evidence.effects = await effects?.finish(note).catch(interrupt)
     if (isOnCourse()) evidence.paths = await paths?.finish(note).catch(interrupt)
+    // An observer may pause a service to read its files.
+    using _stops = hasPods(run.options.world.topology) ? steps.liveFaults.expectStops(run.collector.clock) : undefined
     if (canRead()) await steps.judge.readAfterLoad()
   } finally {
     if (failover !== undefined) await heal()

@@ -10,10 +10,10 @@ setUpGuides()
 
 void test('your cluster', (context) => follow(context, stepsOf(read('how-to/your-cluster.md')), 'examples/sentinel'))
 void test('your backups', (context) =>
-  follow(context, stepsOf(read('how-to/your-backups.md')), 'examples/backups/pg-dump'))
+  follow(context, stepsOf(read('how-to/restore-in-place.md')), 'examples/backups/pg-dump'))
 
 void test('CI, in the project of the backup guide', async (context) => {
-  const files = stepsOf(read('how-to/your-backups.md')).filter(({ kind }) => kind === 'file')
+  const files = stepsOf(read('how-to/restore-in-place.md')).filter(({ kind }) => kind === 'file')
   const commands = codeBlocks(read('how-to/ci.md'))
     .flatMap(({ language, text }) => (language === 'sh' ? (text.match(/^firedrill .*/gm) ?? []) : []))
     .map((command): GuideStep => ({ kind: 'command', command, output: [] }))
