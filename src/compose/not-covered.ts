@@ -1,4 +1,5 @@
 // Describes the parts of a compose stack that no drill tests, and how to include them. Pure.
+import { findScheme } from '#databases/registry.ts'
 import type { Service } from '#schema/topology/service.ts'
 import type { ComposeTopology } from './topology.ts'
 
@@ -18,5 +19,6 @@ export function describeNotCovered(topology: ComposeTopology, services: readonly
     messages.push(
       `No case tests a failover of ${unlisted.join(', ')}. Add each store to "dependencies" in the topology.`,
     )
-  return messages
+  const ofDriver = findScheme(topology.driver)?.database.notCovered
+  return ofDriver === undefined ? messages : [...messages, ofDriver]
 }

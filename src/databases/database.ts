@@ -26,6 +26,8 @@ export interface Database {
   readonly folder: string
   /** The URL schemes. The first scheme addresses the servers directly, and its name identifies the database. */
   readonly schemes: readonly [Scheme, ...Scheme[]]
+  /** A sentence about the part of a real client's work that the driver leaves out. */
+  readonly notCovered?: string
   /** The schemes and aliases that imply TLS. */
   readonly tlsSchemes?: readonly string[]
   /** Whether a connection can fall back to plain text, as `sslmode=prefer` needs. */

@@ -9,6 +9,8 @@ export interface SummaryRow extends Fact {
   readonly explains?: string
   /** Set if report.html has it in its summary too. */
   readonly isInSummary?: true
+  /** Set if it would only distract from the reasons for another verdict. */
+  readonly isOnlyForPass?: true
   /** Set if its text follows the title, instead of being a row. */
   readonly isAside?: true
 }
@@ -43,5 +45,7 @@ export interface FeatureReport {
    * @param drill the journals of all cases
    */
   fixes?(journal: Journal, drill: readonly Journal[]): readonly FeatureFix[]
+  /** Sentences about the ways in which the world is kinder than production. They follow what a PASS has proved. */
+  limitsOfPass?(journal: Journal): readonly string[]
   readonly files?: readonly ReportFile[]
 }

@@ -1,5 +1,6 @@
 /**
- * Every threshold of the core that can change a verdict, with its reason. A name ends in its unit; a ratio is between 0 and 1, and a
+ * The thresholds of the judge, each with its reason. The limits on listed files and pages are in src/compose/state/.
+ * A name ends in its unit; a ratio is between 0 and 1, and a
  * name without a unit is a count. Read a value where it is used, so that an experiment can vary it in one process.
  */
 export const policy = {

@@ -15,6 +15,8 @@ export const database: Database = {
       'the URL has an invalid parameter; Kafka accepts acks (1 or all), min.insync.replicas, replication.factor, processed, sasl.mechanism and the TLS parameters',
     )
   },
+  notCovered:
+    'The workload uses no consumer group, so nothing shows that your consumers resume. To test that, send it through your app, and add an "effect".',
   workloads: ['set', 'queue'],
   service: { image: /kafka/, purpose: 'broker', isPresumedMember: true },
   init: { port: /ADVERTISED_LISTENERS=.*?\/\/(?!localhost|127\.|host\.docker)[\w.-]+:(\d+)/ },

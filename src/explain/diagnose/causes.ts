@@ -7,6 +7,7 @@ import type { Diagnosis, DiagnosisTopic } from '#schema/journal/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { formatOverlap, termsAt } from '#judge/measure/metrics/roles.ts'
 import { isFault, restoreSteps } from '#judge/measure/incidents/causes.ts'
+import { faultSpans } from '#judge/measure/history/fault-spans.ts'
 import { exitsDuring } from '#judge/measure/history/exits.ts'
 import { ownersOf, totalOf } from '#schema/record/connections.ts'
 import { findUsersOf } from '#judge/measure/services/exercised.ts'
@@ -19,7 +20,7 @@ import { brokenConnections, hasWaitedIn } from './clients.ts'
 import { asCauses, explainLoss } from './damage.ts'
 import { coldCache, wipedServer, writesLostInCrash } from './crash.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
-import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
+import { coincide, linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
 
 type Causes = readonly Omit<Diagnosis['causes'][number], 'topic'>[]
 
@@ -117,7 +118,8 @@ function failingClients(outage: Outage, failures: readonly Line[]): Causes {
   // only lines about a member or a failover.
   const evidence = repeatedError(
     (outage.hasEnded ? lines : relevantLines(outage)).filter(({ atMs }) => atMs > availableMs),
-    (alike) => alike.at(-1)!.atMs > settledMs(outage) && alike.at(-1)!.atMs < durationMs + settleMs,
+    (alike) =>
+      alike.at(-1)!.atMs > settledMs(outage) && alike.at(-1)!.atMs < durationMs + settleMs && coincide(outage, alike),
   )
   const hung = evidence === null || unanswered.test(evidence.text) ? hungClients(outage, late) : []
   if (hung.length > 0) return hung.map((cause) => ({ ...cause, evidence }))
@@ -146,6 +148,21 @@ function genericCauses(outage: Outage, failures: readonly Line[]): Causes {
       ? symptom('Requests kept failing after the fault had ended')
       : observed(`Requests depend on ${target}, and nothing replaced it during the fault`)
   return [...first, ...later.filter(({ evidence }) => evidence !== null)]
+}
+
+/** An outage that begins and ends with its fault needs no other cause, so the symptoms are dropped. */
+function withFaultAsCause(
+  { context, incident, t0Ms, durationMs, hasEnded, newPrimary }: Outage,
+  causes: Causes,
+): Causes {
+  const { cause } = incident
+  const span = faultSpans(context.record).find(({ fault }) => BigInt(fault.firstNs) === cause.t0Ns)
+  if (span === undefined || span.fault.momentary || !hasEnded || durationMs === 0) return causes
+  const hasFailedOver = newPrimary !== null && !newPrimary.isResumed
+  if (hasFailedOver || Math.abs(t0Ms + durationMs - span.toMs) > settleMs) return causes
+  const known = causes.filter(({ isSymptom }) => !isSymptom)
+  const own = known.length > 0 ? causes : observed('The fault itself was the cause: requests recovered when it ended')
+  return own.map((found) => ({ ...found, isFaultItself: true }))
 }
 
 /**
@@ -381,7 +398,8 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
     setting: null,
     spansIncidents: true,
   }))
-  const generic = known.length > 0 || hasRestore(outage) ? [] : genericCauses(outage, failures)
+  const generic =
+    known.length > 0 || hasRestore(outage) ? [] : withFaultAsCause(outage, genericCauses(outage, failures))
   return [
     ...about('loss', [...ofRivalries, ...lostWrites(outage, otherLost)]),
     ...asCauses('loss', explainLoss(outage, otherLost)),

@@ -12,6 +12,7 @@ import { sortByTime } from '#schema/nanoseconds.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { europe, type Fate, plainRecord, promotedAt, us } from '#test/fixtures/plain-histories.ts'
+import { drill as recordOf } from '#test/fixtures/rules/records.ts'
 import { diagnose } from './diagnose.ts'
 
 type Log = readonly (readonly [seconds: number, service: string, text: string])[]
@@ -176,6 +177,16 @@ void test("each service's most frequent new error is quoted, and one that outlas
       'A new error was logged 10 times: app ReplyError: NOSCRIPT No matching script',
       'A new error was logged 4 times: cron error: connection refused',
     ],
+  )
+})
+
+void test('an outage that ends with its fault has that fault as its cause', () => {
+  const slow = recordOf([['slow', 10, 30]])
+  const record = { ...slow, events: [], operations: slow.operations.map((sent) => ({ ...sent, node: 'db1' })) }
+  assert.partialDeepStrictEqual(measure(record).incidents[0]!.diagnosis!.causes, [{ isFaultItself: true }])
+  assert.deepEqual(
+    drill([]).causes.filter(({ isFaultItself }) => isFaultItself),
+    [],
   )
 })
 

@@ -1,5 +1,7 @@
 // The course of one incident: how long it lasted, when the database had a primary, and when clients used it.
 import { faultSpans } from '#judge/measure/history/fault-spans.ts'
+import { inFlightDuring } from '#judge/measure/history/in-flight.ts'
+import { isBadOperation } from '#judge/measure/history/operations.ts'
 import type { MeasurementContext } from '#judge/measure/incidents/context.ts'
 import { firstAfter, firstIndex } from '#judge/measure/sorted.ts'
 import { lengthOf } from '#judge/measure/timing.ts'
@@ -190,6 +192,18 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
   if ((failover?.mode ?? failover?.crash?.hasReturned) === undefined) return outage
   const availableMs = sinceMs(cause.t0Ns, failover!.availableNs!)
   return { ...outage, failover: failover!, availableMs, newPrimary: null, stuckUntilMs: null }
+}
+
+/** A line explains an outage only if this fraction of its repetitions was logged beside a failed or slow request. */
+const minCoincidenceRatio = 0.8
+
+export function coincide({ context, t0Ms }: Outage, lines: readonly Line[]): boolean {
+  const coinciding = lines.filter(({ atMs }) =>
+    inFlightDuring(context.operations, { fromMs: t0Ms + atMs - pollLagMs, toMs: t0Ms + atMs + pollLagMs }).some(
+      (operation) => isBadOperation(operation, context.thresholds.p99Ms),
+    ),
+  )
+  return coinciding.length >= minCoincidenceRatio * lines.length
 }
 
 const failoverWords =

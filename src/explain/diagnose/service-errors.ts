@@ -1,19 +1,19 @@
 // Quotes the most frequent new errors of each service, whatever the fault was.
 import { faultSpans } from '#judge/measure/history/fault-spans.ts'
-import { isErrorLine, isStackFrame, mostTelling, sameTraceRatio } from '#judge/measure/services/error-lines.ts'
+import { isErrorLine, isStackFrame, mostTelling } from '#judge/measure/services/error-lines.ts'
 import type { AffectedService } from '#judge/measure/services/services.ts'
 import type { RepeatedLine } from '#judge/measure/services/new-lines.ts'
 import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
 import { templateOf } from '#schema/record/log-template.ts'
 import { formatCount } from '#schema/values.ts'
 import { evidenceOf, mostFrequentOf } from './logs.ts'
-import { type Outage, pollLagMs } from './outage.ts'
+import { coincide, type Outage, pollLagMs } from './outage.ts'
 
 type Causes = Diagnosis['causes']
 
 const minRepeats = 3
 /** The limit on the errors of one service that has not recovered, if no cause is known. */
-const maxClues = 3
+const maxClues = 5
 
 function quote(topic: Causes[number]['topic'], evidence: Evidence | null, summary: string): Causes[number] {
   return { topic, summary, evidence, setting: null, isSymptom: true }
@@ -58,12 +58,12 @@ export function rejectionCauses({ rejections }: Outage, known: Causes): Causes {
   }))
 }
 
-/** The lines in order of importance. Lines that are about equally frequent count as one, like those of a stack trace. */
+/** The most telling line, and then the other errors by their frequency, so that a cycle of errors is quoted whole. */
 function distinctLines(lines: readonly RepeatedLine[]): readonly RepeatedLine[] {
   const first = mostTelling(lines)
   if (first === undefined) return []
-  const rarer = lines.filter(({ count, text }) => count < sameTraceRatio * first.count && !isStackFrame(text))
-  return [first, ...distinctLines(rarer.filter(({ isError }) => isError))]
+  const others = lines.filter((line) => line !== first && line.isError && !isStackFrame(line.text))
+  return [first, ...others.toSorted((left, right) => right.count - left.count)]
 }
 
 /**
@@ -92,7 +92,9 @@ export function serviceErrors(outage: Outage, known: Causes, affected: readonly 
     const isOnlyClue = quoted.length === 0 && newPrimary === null && failover === undefined && line.atMs < durationMs
     const outlastsOutage = hasEnded && lastMs > durationMs + pollLagMs
     // The members of a cluster keep logging that they miss each other.
-    const isDecisive = (isLate && !line.isMember) || (isOnlyClue && count >= minRepeats)
+    const isSuspect = (isLate && !line.isMember) || (isOnlyClue && count >= minRepeats)
+    const alike = outage.lines.filter(({ service, template }) => service === line.service && template === line.template)
+    const isDecisive = isSuspect && coincide(outage, alike)
     const isRepeated = quoted.some(({ evidence }) => templateOf(evidence!.text) === line.template)
     const isSampled = context.record.logSources.some(({ service, omitted }) => service === line.service && omitted)
     const summary = `A new error was logged ${isSampled ? 'at least ' : ''}${formatCount(count, 'time')}`

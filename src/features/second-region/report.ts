@@ -33,7 +33,8 @@ const durationOf = (steps: readonly PlanStep[]): number => sum(steps.map(({ from
  */
 export function describeShares({ regions, incidents }: Journal, incidentId: string | null): string | undefined {
   const move = regions?.moves.find(({ incident }) => incident === incidentId)
-  const outageMs = incidents.find(({ id }) => id === incidentId)?.restoredMs
+  const { restoredMs, periods } = incidents.find(({ id }) => id === incidentId) ?? {}
+  const outageMs = periods?.[0]?.toMs ?? restoredMs
   if (move === undefined || !outageMs) return undefined
   const names = {
     detection: 'the detection',
@@ -97,13 +98,13 @@ function describeBackground(services: RegionResults['background'], observedMs: n
   return `${text} To see a job that runs each minute, lengthen the first hold: --set 'method[0].hold=70s'.`
 }
 
-function standbyFacts(results: RegionResults): readonly Fact[] {
+function standbyFacts(results: RegionResults): readonly SummaryRow[] {
   const { standby, latencies, snapshotPausesMs } = results
-  const facts: Fact[] = []
+  const facts: SummaryRow[] = []
   if (standby?.length) {
     const memory = formatBytes(sum(standby.map(({ memoryBytes }) => memoryBytes)))
     const text = `Region ${regionB} ran ${formatCount(standby.length, 'container')} with ${memory} of memory.`
-    facts.push({ label: 'Standby', text })
+    facts.push({ label: 'Standby', text, isOnlyForPass: true })
   }
   if (snapshotPausesMs !== undefined) {
     const times = formatCount(snapshotPausesMs.length, 'time')
@@ -206,8 +207,14 @@ function regionSections(journal: Journal): readonly Section[] {
   ]
 }
 
+function limitsOfPass({ topology: { secondRegion } }: Journal): readonly string[] {
+  if (secondRegion === undefined || secondRegion.pattern === 'backup' || secondRegion.replicated.length === 0) return []
+  return ["The replica was cloned just before the drill, so it has none of the differences of production's."]
+}
+
 export const regionReport: FeatureReport = {
   rows: (journal) => [...backupRows(journal), ...regionRows(journal)],
   sections: (journal) => [...backupSections(journal), ...regionSections(journal)],
+  limitsOfPass,
   files: [{ name: 'recovery-plan.md', label: 'Plan', render: renderRecoveryPlan }],
 }

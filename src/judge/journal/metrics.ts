@@ -9,6 +9,7 @@ import { resolutionOf, type Timing, unknownTiming, worstOf } from '../measure/ti
 import { collectionOf } from '../measure/history/collection.ts'
 import type { History } from '../measure/history/history.ts'
 import type { AckedWrite, ClientOperation } from '../measure/history/operations.ts'
+import { shapeOf } from '../measure/incidents/outage-shape.ts'
 import { mapAreas } from '../measure/incidents/recovery.ts'
 import { compareSurvivorReads, type LossReport } from '../measure/metrics/loss.ts'
 import { roleChangesOf } from '../measure/metrics/roles.ts'
@@ -88,6 +89,7 @@ function incidentOf(metrics: Drill, incident: MeasuredIncident, path: string, re
     ...recoveryOf(incident, path, reasons),
     firstWriteResolutionMs: resolutionOf(firstWrite),
     areas: recoveryByArea(incident, path, reasons),
+    ...shapeOf(context, incident, incident.restored),
     diagnosis: null,
     longestGapMs: reasons.timing(`${path}.longestGapMs`, gap),
     longestGapResolutionMs: resolutionOf(gap),

@@ -78,6 +78,9 @@ export function stateReportOf(drill: Drill): StateReport | undefined {
     brokenPages: moves.flatMap(({ command, broken, isConclusive }) =>
       (isConclusive ? broken : []).map((page) => ({ command, name: nameOfPage(page), symptom: describeSymptom(page) })),
     ),
-    block: formatBlock(open, topology, analysis.transfers, workers),
+    block: formatBlock(open, topology, analysis.transfers, {
+      workers,
+      hasEndedEarly: context.record.interruption !== null,
+    }),
   }
 }

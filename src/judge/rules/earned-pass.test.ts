@@ -50,7 +50,7 @@ void test('a region that returns broken fails the drill, and the incident belong
     )
     const journal = modelledDrill(failover(stuck), { rate: 20, objectives: { rto: '10m' } })
     assert.match(failedChecks(journal), /outage-ended|error-rate/)
-    assert.match(renderTerminalSummary(journal, { report: '' }), /Before the heal, .* outage of 9\.\d+-10\.\d+ s/)
+    assert.match(renderTerminalSummary(journal, { report: '' }), /Fault .* The others were down for 10\.\d+ s/)
     assert.deepEqual(
       journal.incidents.map(({ id }) => id),
       ['outage', 'heal-of-outage'],

@@ -20,7 +20,7 @@ export type ShownVerdict = keyof typeof verdictLabels
  * first word may be the name of a service, a request or a fault, and must keep its case.
  */
 const ordinaryStart =
-  /^(?=(?:the|a|its?|both|nothing|there|no|not|every|all|only|too|two|requests|reads|writes|clients|service|earlier|in|for|killing|calls|container|region|external|could) )./
+  /^(?=(?:the|a|its?|both|nothing|there|no|not|every|all|only|too|two|operations|requests|reads|writes|clients|service|earlier|in|for|killing|calls|container|region|external|could) )./
 
 export function toSentence(clause: string): string {
   const text = clause.replace(ordinaryStart, (letter) => letter.toUpperCase())

@@ -1,6 +1,5 @@
 // Condenses the diagnosis of an incident to the lines that every report shows.
 import { presentationOf } from '#extensions/registry.ts'
-import { implicitRegion } from '#schema/topology/layout.ts'
 import {
   type Diagnosis,
   type DiagnosisTopic,
@@ -81,13 +80,14 @@ function describeTakeover({ newPrimary }: Diagnosis): string[] {
   return [`${service} ${role} after ${formatMs(atMs)}, ${use}.`]
 }
 
-function describeErrors({ errors }: Diagnosis): DiagnosisSentence[] {
+function describeErrors({ errors }: Diagnosis, incident: Incident): DiagnosisSentence[] {
+  const hasSeveralAreas = Object.keys(incident.areas).length > 1
   const mostFrequent = errors.toSorted((a, b) => b.count - a.count).slice(0, 2)
   const parts = errors
     .filter((group) => mostFrequent.includes(group))
     .map(
       ({ count, reason, areas }) =>
-        `${count} × "${reason}"${areas.length === 1 && areas.join() !== implicitRegion ? ` in the area ${areas[0]}` : ''}`,
+        `${count} × "${reason}"${areas.length === 1 && hasSeveralAreas ? ` in ${areas[0]}` : ''}`,
     )
   if (parts.length === 0) return []
   const quotesApp = mostFrequent.some((group) => group.quotesApp)
@@ -106,6 +106,8 @@ function isMoveWithoutOutage({ topology }: Journal, { cause, failed, ongoingOuta
 function headingOf(journal: Journal, incident: Incident): string {
   const { cause, restoredMs, restoredRange, ongoingOutageMs } = incident
   if (isMoveWithoutOutage(journal, incident)) return `How long did the ${cause} take?`
+  if (incident.wasOnlySlow) return 'Why was service slow?'
+  if (incident.periods !== undefined) return 'Why was service down?'
   if (ongoingOutageMs !== null) return `Why was service still down after ${formatMs(ongoingOutageMs)}?`
   if (restoredRange?.highMs === null && restoredMs !== null)
     return `Why did the outage last ${formatMs(restoredMs)} in this drill?`
@@ -152,7 +154,7 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
       }))
     if (topic === 'outage') {
       for (const text of describeTakeover(diagnosis)) sentences.push({ text, setting: null, isCause: false })
-      sentences.push(...describeErrors(diagnosis))
+      sentences.push(...describeErrors(diagnosis, incident))
     }
     if (rows.length + sentences.length === 0) return []
     const question = headings[topic]
@@ -173,7 +175,7 @@ function admitUnknownCause(journal: Journal, summaries: readonly DiagnosisSummar
   const { verdict, state, rto } = journal
   const isKnown = summaries.some(({ sentences }) => sentences.some(({ isCause, isSymptom }) => isCause && !isSymptom))
   const isNamed = journal.rules.some((result) => result.status === 'fail' && presentationOf(result).namesCause)
-  const hasStateFix = state?.block || state?.rows.some(({ missingStep }) => missingStep)
+  const hasStateFix = state?.block || state?.rows.some((row) => row.missingStep ?? (row.isOpen && row.state === 'lost'))
   if (verdict !== 'fail' || isKnown || isNamed || culpritsOf(journal).length > 0 || hasStateFix) return summaries
   // The phases of an outage that has ended explain its length.
   const first = summaries.find(({ rows }) => rows.length <= 1 || rto.ongoingOutageMs !== null)

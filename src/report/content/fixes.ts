@@ -5,6 +5,7 @@ import { caseJournals } from './cases.ts'
 import type { Fact } from './content.ts'
 import { diagnosesOf } from './diagnosis.ts'
 import { distinctFixes, featureFixes, keyOfFix } from './feature-fixes.ts'
+import { stoppingRuleOf } from './scope.ts'
 import { rootProblemsOf } from './statements.ts'
 import { isAboutData, limitsDowntime } from './rules.ts'
 import type { Fix } from '#extensions/report-blocks.ts'
@@ -36,8 +37,10 @@ function fixesForPlan({ state }: Journal): readonly Fix[] {
   }))
 }
 
-function fixesForState({ state }: Journal): readonly Fix[] {
-  if (!state?.block) return []
+function fixesForState(journal: Journal): readonly Fix[] {
+  const { state } = journal
+  // After a failover that went wrong, the open parts may only be its consequence.
+  if (!state?.block || stoppingRuleOf(journal) !== undefined) return []
   const text =
     'Decide what becomes of each part. A copy or a replica below only rehearses one that production needs too.'
   const where = 'into the topology file, and keep the other settings under these keys'
@@ -66,7 +69,9 @@ export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal])
     ...added.filter(({ isForData }) => !isForData),
     ...(failed.some(limitsDowntime) ? fixesForOutage(journal) : []),
   ]
-  return distinctFixes([...sentencesFirst(forData), ...sentencesFirst(others)])
+  const fixes = distinctFixes([...sentencesFirst(forData), ...sentencesFirst(others)])
+  const isInterrupted = journal.interruption !== null && journal.verdict !== 'fail'
+  return isInterrupted ? fixes.filter(({ instructions }) => instructions === undefined) : fixes
 }
 
 /** Puts the plain sentences first, because they are easily overlooked below a snippet and its notes. */

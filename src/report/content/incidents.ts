@@ -2,7 +2,7 @@
 import type { Incident, Journal } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
-import { countsTowardsRto } from '#judge/measure/incidents/causes.ts'
+import { countsTowardsRto, hasOwnRow } from '#judge/measure/incidents/causes.ts'
 import { policy } from '#judge/policy.ts'
 import { clockOf } from '../format/clock.ts'
 import {
@@ -98,7 +98,7 @@ function describeExclusions({ incidents }: Journal): string {
 /** Identifies the incident behind the RTO, such as `worst of 3 incidents, excluding failbacks: ID`. Empty if it is obvious. */
 export function describeWorstIncident(journal: Journal): string {
   const { incidents, rto } = journal
-  const judged = incidents.filter(({ cause }) => countsTowardsRto(cause))
+  const judged = incidents.filter(hasOwnRow).filter(({ cause }) => countsTowardsRto(cause))
   const aside = describeExclusions(journal)
   if (judged.length === 0) return aside
   if (incidents.length < 2 || rto.incident === null) return ''

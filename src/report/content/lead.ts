@@ -3,7 +3,7 @@ import { countsTowardsRto } from '#judge/measure/incidents/causes.ts'
 import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import { parseFaultTarget } from '#schema/faults/fault-target.ts'
 import { faultName } from '#schema/faults/faults.ts'
-import { type FaultRecord, isUnproven, type Journal } from '#schema/journal/journal.ts'
+import { type FaultRecord, type Incident, isUnproven, type Journal } from '#schema/journal/journal.ts'
 import { implicitRegion } from '#schema/topology/layout.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatList, formatMs } from '#schema/values.ts'
@@ -88,6 +88,16 @@ function detailedClause(journal: Journal, fault: FaultRecord): string {
 /** The faults without background conditions, and without the repairs by the team of a blind game day. */
 export function plannedFaults({ faults, exercise }: Journal): readonly FaultRecord[] {
   return faults.filter(({ id, background }) => (exercise === undefined ? !background : id === exercise.fault))
+}
+
+/** Names the faults of an incident, or else its command or its outage. */
+export function nameOfIncident(journal: Journal, { id, cause, title }: Incident): string {
+  const ids = id.split('+')
+  const faults = journal.faults.filter((fault) => ids.includes(fault.id))
+  const isOfFaults = (cause === 'fault' || cause === 'outside') && faults.length > 0
+  if (!isOfFaults) return withoutImplicitRegion(title)
+  const clause = formatList(faults.map((fault) => detailedClause(journal, fault)))
+  return cause === 'outside' ? `${clause}, outside this drill` : clause
 }
 
 function describeEvents(journal: Journal): string {

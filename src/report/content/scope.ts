@@ -2,16 +2,13 @@
 // this stack, which the user can add to the drill.
 import { presentationOf } from '#extensions/registry.ts'
 import { nameOfStore } from '#schema/faults/database-failover.ts'
-import { availableNsOf, type CaseResult, dataSetJournals, isMainFault, type Journal } from '#schema/journal/journal.ts'
+import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import { hasStatus, type RuleResult } from '#schema/journal/rules.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
-import { failbackImpossible, failbackSkipped } from '#schema/runbook/runbook-steps.ts'
-import { formatBytes, formatCount, formatFirstFew, formatList, formatMs, itOrThem, wasOrWere } from '#schema/values.ts'
-import { sum } from '#util/distribution.ts'
+import { formatFirstFew, formatList, itOrThem, wasOrWere } from '#schema/values.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { faultTested } from '#judge/rules/services.ts'
 import { caseJournals } from './cases.ts'
-import type { Fact, Section } from './content.ts'
+import type { Section } from './content.ts'
 import { findingsOf } from './rules.ts'
 
 const distinct = (texts: readonly string[]): readonly string[] => [...new Set(texts)]
@@ -165,12 +162,6 @@ function describeUnmeasured({ verdict }: Journal): string {
   return `The case under load did not run, so the outage and the lost writes were not measured. ${remedy} \`--case under-load\`.`
 }
 
-/** Whether a store has moved in a drill without a case at rest. */
-function lacksComparison({ state, cases, isAtRest }: Journal): boolean {
-  const hasComparison = isAtRest || cases?.some((result) => result.isAtRest && result.journal !== undefined)
-  return state !== undefined && !state.hasComparedStop && !hasComparison
-}
-
 /**
  * The gaps of a stack, the most important first.
  * @param drills one drill, or those of a suite
@@ -195,62 +186,6 @@ export function gapsOf(...drills: readonly Journal[]): readonly string[] {
     ...journals.flatMap(planGaps),
     ...unselectedCases(drills.flatMap(({ cases = [] }) => cases)),
   ])
-}
-
-/** The acknowledged writes that the final read found in the first store. */
-function countVerifiedWrites({ ackedWrites, rpo, stack }: Journal): number {
-  const lostCount = rpo[stack.stores[0]?.name ?? '']?.lostCount ?? null
-  return lostCount === null ? 0 : ackedWrites - lostCount
-}
-
-/** The duration of the drill's longest fault. The time after the end of the load does not count. */
-function longestFaultMs({ faults, loadNs }: Journal): number {
-  const durationsMs = faults.filter(isMainFault).map((fault) => {
-    const endsNs = [availableNsOf(fault), loadNs?.to ?? null].filter((endNs) => endNs !== null)
-    return endsNs.length === 0 ? 0 : Math.min(...endsNs.map((endNs) => sinceMs(BigInt(fault.firstNs), endNs)))
-  })
-  return Math.max(0, ...durationsMs)
-}
-
-/**
- * States how much a PASS has tested. Null for any other verdict.
- * @param drills one drill, or those of a suite
- */
-function describeScope(...drills: readonly Journal[]): string | null {
-  const journals = drills.flatMap(caseJournals).flatMap(dataSetJournals)
-  if (journals.length === 0 || drills.some(({ verdict }) => verdict !== 'pass')) return null
-  if (journals.some(({ topology }) => topology.lacksAccount))
-    return 'The data was compared at rest. The pages, the RTO and the RPO were not tested, because no account is stated.'
-  if (journals.every(({ isAtRest }) => isAtRest)) return 'The data and the pages were compared at rest, without load.'
-  const clients = journals.flatMap((journal) => Object.values(journal.clients))
-  const hasReads = clients.some(({ read }) => read.healthyMedianMs !== null)
-  const hasWrites = journals.some(({ ackedWrites }) => ackedWrites > 0)
-  const verified = sum(journals.map(countVerifiedWrites))
-  const faultMs = Math.max(...journals.map(longestFaultMs))
-  const onlyKind = hasWrites ? 'only writes' : 'only reads'
-  const clauses = [`The load had ${hasWrites && hasReads ? 'reads and writes' : onlyKind}`]
-  if (hasWrites) clauses.push(`${formatCount(verified, 'write')} ${wasOrWere(verified)} verified`)
-  const updateCount = sum(journals.map((journal) => journal.updateCount ?? 0))
-  if (updateCount > 0) clauses.push(`${formatCount(updateCount, 'update')} ${wasOrWere(updateCount)} read back`)
-  if (faultMs > 0) clauses.push(`the longest fault lasted ${formatMs(faultMs)}`)
-  const bytes = Math.max(...journals.map(({ largestStoreBytes }) => largestStoreBytes))
-  if (bytes > 0) clauses.push(`the largest store had ${formatBytes(bytes)} on disk`)
-  const last = clauses.pop()
-  const sentences = [clauses.length === 0 ? `${last}.` : `${clauses.join(', ')}, and ${last}.`]
-  for (const reason of [failbackSkipped, failbackImpossible])
-    if (journals.some(({ steps }) => steps.some(({ skipped }) => skipped === reason)))
-      sentences.push(`The failback was not tested, because ${reason}.`)
-  if (journals.some(lacksComparison)) sentences.push('Rows other than those of the load were not compared.')
-  const lacksUpdates = hasWrites && journals.every((journal) => journal.stack.writeHosts && !journal.updateCount)
-  if (lacksUpdates) sentences.push('Updates were not tested, so a stale cache would go unnoticed.')
-  if (journals.some(({ stack }) => stack.effect !== undefined))
-    sentences.push('Jobs without the effect, such as scheduled ones, were not counted.')
-  return sentences.join(' ')
-}
-
-export function scopeFacts(...drills: readonly Journal[]): readonly Fact[] {
-  const text = describeScope(...drills)
-  return text === null ? [] : [{ label: 'Scope', text }]
 }
 
 export function gapsSection(whole: Journal): Section {

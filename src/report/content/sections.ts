@@ -11,6 +11,7 @@ import type { Fact, ReportTable, Section } from './content.ts'
 import { dataSetsTable } from './data-set-rows.ts'
 import { diagnosesOf } from './diagnosis.ts'
 import { environmentFacts } from './environment.ts'
+import { faultsSection } from './fault-rows.ts'
 import { fixFacts } from './fixes.ts'
 import { objectiveSourceFacts } from './objective-sources.ts'
 import { areasTable, incidentsTable } from './incidents.ts'
@@ -55,6 +56,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
   ]
   const added = featureReports().flatMap((report) => report.sections?.(journal) ?? [])
   const sections: readonly Section[] = [
+    faultsSection(journal),
     ...added.filter(({ isFirst }) => isFirst),
     { ...tableSection('app-state', stateTable(journal)), isInSummary: true },
     {

@@ -1,7 +1,7 @@
 // States the results of one drill or case in plain words. Each outage is given as a single duration.
 import { presentationOf } from '#extensions/registry.ts'
 import { formatLossWindow } from '#judge/measure/format.ts'
-import { countsTowardsRto } from '#judge/measure/incidents/causes.ts'
+import { countsTowardsRto, hasOwnRow } from '#judge/measure/incidents/causes.ts'
 import { policy } from '#judge/policy.ts'
 import { describeCopyAge, describeResolution, noLoss, rpo as rpoObjective } from '#judge/rules/objectives/loss.ts'
 import type { Problems } from '#judge/rules/presentation.ts'
@@ -61,15 +61,19 @@ function byDataSet(journal: Journal, describe: (dataSet: Journal) => string): st
 export function describeDowntime(journal: Journal): string {
   const { restoredMs, restoredRange, ongoingOutageMs } = journal.rto
   if (ongoingOutageMs !== null) return `service did not recover within ${formatMs(ongoingOutageMs)}`
-  if (restoredRange?.highMs === null) return `service was down for at least ${formatMs(restoredRange.lowMs)}`
-  const format = (ms: number): string => (restoredMs === 0 ? noOutage : `service was down for ${formatMs(ms)}`)
+  const { wasOnlySlow, periods } = journal.incidents.find(({ id }) => id === journal.rto.incident) ?? {}
+  // With a relapse, this time includes periods in which clients were served.
+  let subject = `service was ${wasOnlySlow ? 'slow' : 'down'} for`
+  if (periods !== undefined) subject = 'service relapsed, and was stable only after'
+  if (restoredRange?.highMs === null) return `${subject} at least ${formatMs(restoredRange.lowMs)}`
+  const format = (ms: number): string => (restoredMs === 0 ? noOutage : `${subject} ${formatMs(ms)}`)
   const metric = formatMetric(journal, 'rto.restoredMs', restoredMs, format)
   if (metric === notApplicable) return noOutage
   return metric.why === null ? metric.text : `the recovery time is ${metric.text}: ${metric.why}`
 }
 
 function describeOutage(journal: Journal): string {
-  const counted = journal.incidents.filter(({ cause }) => countsTowardsRto(cause))
+  const counted = journal.incidents.filter(hasOwnRow).filter(({ cause }) => countsTowardsRto(cause))
   const worst = counted.find(({ id }) => id === journal.rto.incident)
   const isOneOfSeveral = worst !== undefined && counted.length > 1 && worst.restoredMs !== 0
   const scope = isOneOfSeveral ? ` in "${worst.id}", the worst of ${counted.length} incidents` : ''
@@ -88,9 +92,9 @@ function describeLostProbes(lostCount: number, probeCount = 0): string {
 }
 
 /** If a read path lacks writes that the database has, the copied and the restored folders are the data that lags. */
-function describeLaggingParts({ state }: Journal, places: readonly string[]): string {
+function describeLaggingParts({ state }: Journal): string {
   const lagging = (state?.rows ?? []).filter(({ isLagging }) => isLagging).map(({ location }) => location)
-  if (lagging.length === 0 || lagging.some((location) => places.includes(location))) return ''
+  if (lagging.length === 0) return ''
   return `. The database has them, but the data of ${formatFirstFew(lagging, 3)} is older`
 }
 
@@ -98,12 +102,13 @@ function describeIncomplete(journal: Journal, { lostCount, incomplete }: StoreLo
   if (incomplete === undefined) return ''
   const all = lostCount === 1 ? 'it' : 'they'
   const subject = incomplete.count === lostCount ? all : `${incomplete.count} of them`
-  return `; ${subject} ${wasOrWere(incomplete.count)} lost only from ${formatList(incomplete.places, 'disjunction')}${describeLaggingParts(journal, incomplete.places)}`
+  const lagging = incomplete.isOnlyInPaths ? describeLaggingParts(journal) : ''
+  return `; ${subject} ${wasOrWere(incomplete.count)} lost only from ${formatList(incomplete.places, 'disjunction')}${lagging}`
 }
 
 /** Describes a loss of zero. It says that no write was lost only if every write has arrived at all its places. */
 function describeIntact(journal: Journal): string {
-  if (!haveWritesArrived(journal)) return 'every acknowledged write was stored, at least in part'
+  if (!haveWritesArrived(journal)) return 'the database has every acknowledged write'
   const isAccepted = resultsAbout(journal, 'accepted-loss').some(({ status }) => status === 'warning')
   return isAccepted ? 'no write was lost except those that the topology accepts' : noWriteLost
 }

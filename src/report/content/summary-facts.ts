@@ -2,7 +2,7 @@
 import type { Journal } from '#schema/journal/journal.ts'
 import type { Fact } from './content.ts'
 import { withoutImplicitRegion } from './lead.ts'
-import { scopeFacts } from './scope.ts'
+import { proofFacts } from './proof.ts'
 import { labelOfRule } from './state.ts'
 import { sentenceOf, statementsOf } from './statements.ts'
 import { featureReports } from '#extensions/registry.ts'
@@ -18,5 +18,5 @@ export function summaryFacts(journal: Journal): readonly Fact[] {
     level: statement.status,
     text: [withoutImplicitRegion(sentenceOf(statement)), ...explanationsOf(statement.id)].join(' '),
   }))
-  return [...facts, ...added.filter(({ explains }) => explains === undefined), ...scopeFacts(journal)]
+  return [...facts, ...added.filter(({ explains }) => explains === undefined), ...proofFacts(journal)]
 }

@@ -7,13 +7,14 @@ import { type CaseResult, dataSetJournals, type Journal, worstVerdict, listedCas
 import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { plainScreen, type Screen, type Style } from '#world/host/terminal.ts'
 import { describeProviders, suspectOf, wasLeftOut } from '../content/cases.ts'
-import { doubtsOf, gapsOf, hasNoMeasurements, hasNotBegun, scopeFacts, stoppingRuleOf } from '../content/scope.ts'
+import { doubtsOf, gapsOf, hasNoMeasurements, hasNotBegun, stoppingRuleOf } from '../content/scope.ts'
 import { summarizeConsistency, summarizeTables } from '../content/consistency.ts'
 import { toSentence } from '../content/content.ts'
 import { diagnosesOf, type DiagnosisSummary, totalMs } from '../content/diagnosis.ts'
-import { formatRestored } from '../format/format-metrics.ts'
 import { fixesOf, fixesOfCases } from '../content/fixes.ts'
 import { busyMachineWarning } from '../format/format.ts'
+import { faultRowsOf, textOfRow } from '../content/fault-rows.ts'
+import { proofFacts } from '../content/proof.ts'
 import { describeImpacts } from '../content/impacts.ts'
 import { leadOf, plannedFaults, withoutImplicitRegion } from '../content/lead.ts'
 import { describeContainerExits } from '../content/measurement-warnings.ts'
@@ -94,7 +95,8 @@ function causeRows(journal: Journal): readonly Row[] {
   )
   const rowsOf = (sentences: typeof causes): readonly Row[] =>
     unique(sentences.map(({ text, setting }) => ({ label: '', text, aside: settingOf(setting) })))
-  const outage = isAppDrill(journal) ? undefined : explaining.find(({ rows }) => rows.length > 1)
+  const metDowntimeLimit = statementsOf(journal).others.some(limitsDowntime) && journal.interruption === null
+  const outage = isAppDrill(journal) || metDowntimeLimit ? undefined : explaining.find(({ rows }) => rows.length > 1)
   const shown = observations.filter(({ quotesApp }) => quotesApp === true || causes.length === 0)
   return [...rowsOf(causes), ...(outage ? phaseRows(outage) : []), ...rowsOf(shown)]
 }
@@ -122,18 +124,6 @@ function breakdownRows(journal: Journal, { id: rule }: Statement): readonly Row[
     .filter((group) => longest.includes(group))
     .map(([name, phaseSpans]) => `${name} (${formatMs(totalMs(phaseSpans))})`)
   return [{ label: '', text: `Most of that time went to ${formatList(parts)}.`, style: 'dim' }]
-}
-
-/** If a heal caused the worst outage, the RTO row shows only that one. These rows add the outage of each fault. */
-function faultRtoRows(journal: Journal): readonly Row[] {
-  const { incidents, rto } = journal
-  if (incidents.find(({ id }) => id === rto.incident)?.cause !== 'heal') return []
-  return incidents.flatMap((incident, index) => {
-    const { text } = formatRestored(journal, `incidents[${index}]`, incident)
-    return incident.cause === 'fault'
-      ? { label: '', text: `Before the heal, the fault "${incident.id}" caused an outage of ${text}.` }
-      : []
-  })
 }
 
 /**
@@ -171,9 +161,15 @@ function problemRows(journal: Journal): readonly Row[] {
   return journal.verdict === 'fail' ? [...rows, early] : [early, ...rows]
 }
 
-/** Describes the faults. Empty if the timeline of an exercise shows the fault instead. */
-function describeFaults(journal: Journal): readonly string[] {
-  return plannedFaults(journal).length === 0 || journal.exercise ? [] : [toSentence(leadOf(journal).event)]
+/** One row for each fault. It omits a cause that the summary states anyway. */
+function faultRows(journal: Journal): readonly Row[] {
+  const stated = causeRows(journal).map(({ text }) => withoutImplicitRegion(text))
+  const rows = faultRowsOf(journal).map(({ cause, ...row }) => ({
+    label: row.label,
+    text: textOfRow({ ...row, cause: stated.includes(cause ?? '') ? undefined : cause }),
+  }))
+  if (rows.length > 0 || plannedFaults(journal).length === 0 || journal.exercise) return rows
+  return [{ label: 'Fault', text: toSentence(leadOf(journal).event) }]
 }
 
 function otherRows(journal: Journal): readonly Row[] {
@@ -196,18 +192,19 @@ function otherRows(journal: Journal): readonly Row[] {
 /** The rows that follow the result of a rule. */
 function detailRows(journal: Journal, id: string): readonly Row[] {
   const details = presentationOf({ id }).details?.(journal) ?? []
-  const ofDowntime = limitsDowntime({ id }) ? faultRtoRows(journal) : []
-  return [...explainingRows(journal, id), ...ofDowntime, ...itemRows('', details)]
+  return [...explainingRows(journal, id), ...itemRows('', details)]
 }
 
 function drillRows(journal: Journal): readonly Row[] {
   const fixes = fixesOf(journal).map((fix): Row => ({ ...fix, label: '', style: 'cyan' }))
   const results = [...problemRows(journal), ...otherRows(journal)]
   const relabel = (row: Row): Row => ({ ...row, label: labelOfRule(journal, row.label) })
-  const added = featureRows(journal).filter(({ explains, isAside }) => explains === undefined && !isAside)
+  const added = featureRows(journal)
+    .filter(({ explains, isAside }) => explains === undefined && !isAside)
+    .filter(({ isOnlyForPass }) => !isOnlyForPass || journal.verdict === 'pass')
   return [
     ...added.filter(({ isFirst }) => isFirst),
-    ...describeFaults(journal).map((text) => ({ label: 'Fault', text })),
+    ...faultRows(journal),
     ...results.flatMap((row) => [relabel(row), ...detailRows(journal, row.label)]),
     ...doubtRows(journal).map(relabel),
     ...added.filter(({ isFirst }) => !isFirst),
@@ -282,7 +279,7 @@ function namedRows(
   if (cases !== undefined) return [{ ...first, text: `Of its cases, ${countResults(cases)}.` }]
   const [main = { text: 'It has no objective.' }, ...results] = resultRows(journal)
   const rows: Row[] = [{ ...main, ...first }, ...results]
-  for (const text of describeFaults(journal)) rows.push({ label: '', text: `Fault: ${text}`, style: 'dim' })
+  for (const { label, text } of faultRows(journal)) rows.push({ label: '', text: `${label}: ${text}`, style: 'dim' })
   if (journal.verdict !== 'pass')
     rows.push(
       ...causeRows(journal).map((row, index) => (index === 0 ? { ...row, text: `Why: ${row.text}` } : row)),
@@ -349,7 +346,7 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
   const unapplied = journals.flatMap(({ objectiveSources }) => unappliedFacts(objectiveSources))
   const providers = describeProviders(journals.flatMap(({ cases = [] }) => cases))
   return [
-    ...scopeFacts(...journals),
+    ...proofFacts(...journals),
     ...unique(unapplied),
     ...providers.map((text) => ({ label: 'Provider', text: `${text}.` })),
     ...itemRows('Not tested', gapsOf(...journals)),

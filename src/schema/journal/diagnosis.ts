@@ -97,6 +97,8 @@ const cause = z.object({
   blame: blame.optional(),
   /** Set for a symptom that does not show its own cause, such as a new error in a log. */
   isSymptom: z.literal(true).optional(),
+  /** Set if the outage began and ended with its fault. */
+  isFaultItself: z.literal(true).optional(),
   /** Set if the cause can affect several incidents, as two primaries do. Only the last of them lists it. */
   spansIncidents: z.literal(true).optional(),
   /** The change that removes this cause, in whole sentences. */

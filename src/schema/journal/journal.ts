@@ -67,7 +67,9 @@ export const storeLoss = z.object({
   /** The lost writes that were probe writes, which the planned load does not include. Absent if there are none. */
   lostProbeCount: z.int().optional(),
   /** The lost writes that the store has, but that another place lacks for good, such as a table or a folder. */
-  incomplete: z.object({ count: z.int(), places: z.array(z.string()).readonly() }).optional(),
+  incomplete: z
+    .object({ count: z.int(), places: z.array(z.string()).readonly(), isOnlyInPaths: z.literal(true).optional() })
+    .optional(),
   /** The age of the copied files at a failover to a generated region. */
   copyAgeMs: z.number().optional(),
   /** The duration of the longest period whose writes were lost. */
@@ -344,6 +346,13 @@ export const incident = z.object({
   ongoingOutageMs: ms,
   ...rtoRanges,
   areas: z.record(areaName, areaRto),
+  /** Set if every request succeeded, but too slowly. */
+  wasOnlySlow: z.literal(true).optional(),
+  /** Set if service relapsed before it was stable. The first period is the outage itself. Times are from t0. */
+  periods: z
+    .array(z.object({ fromMs: z.number(), toMs: z.number(), failed: z.int() }))
+    .readonly()
+    .optional(),
   /** Null if there was no outage, loss or change of primary to explain. */
   diagnosis: diagnosis.nullable().default(null),
   /** The longest gap between acknowledged writes. The actual outage may be shorter by up to the resolution. */

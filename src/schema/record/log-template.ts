@@ -37,10 +37,15 @@ export function levelOf(line: string): string {
 /** A zero that is no part of a time, an address or a decimal number. */
 const zeros = /(?<![\w./-]|\d:)0(?![\w.:/-])/g
 
+/** A status from 500 to 599, as a field or after the request of an access log. */
+const serverError =
+  /(?:status(?:[ _-]?code)?"?[=:]? ?"?|HTTP\/[\d.]+"? |\b(?:GET|POST|PUT|PATCH|DELETE) \S+ )5\d\d(?![\w.])/i
+
 /**
- * A template that keeps the level even if it is a number, and distinguishes zero from other numbers, because
+ * A template that keeps the level even if it is a number, and a server error apart from other statuses. It distinguishes zero from other numbers, because
  * `sent=9 dropped=0` and `sent=0 dropped=9` have opposite meanings.
  */
 export function detailedTemplateOf(line: string): string {
-  return `${levelOf(line)} ${templateOf(line.replaceAll(zeros, '∅'))}`
+  const template = `${levelOf(line)} ${templateOf(line.replaceAll(zeros, '∅'))}`
+  return serverError.test(line) ? `${template} !` : template
 }

@@ -339,6 +339,19 @@ test("the diagnosis separates the downtime from the app's time, and quotes its e
   )
 })
 
+test('an error that is logged while requests succeed is not quoted as the cause', async () => {
+  const record = await modelledFailover({ respond: recoversAfter(8000) })
+  const logs = [4000, 7000, 7500, 15_000, 16_000, 17_000].map((ms) => {
+    const atNs = String(BigInt(record.faults[0]!.availableNs!) + BigInt(ns(ms)))
+    return { atNs, service: 'app', text: 'Error: no icon' }
+  })
+  const { causes } = measure({ ...record, logs }).incidents[0]!.diagnosis!
+  assert.deepEqual(
+    causes.flatMap(({ topic, evidence }) => (evidence ? topic : [])),
+    ['logs'],
+  )
+})
+
 test('a restart covers the app, but not the database or an unrelated service', async () => {
   assert.match(renderPlan(await loadRunbook('database-failover', withWrites)), /may restart: app\n/)
 })

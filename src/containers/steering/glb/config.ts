@@ -18,7 +18,7 @@ export const weightOf = ({ split }: Route, region: Region): number => Math.round
 
 /** The outcome is `failed` if no connection was established, and `unknown` once the request may have been sent. */
 function ownError(status: number, outcome: 'failed' | 'unknown', reason: string): string {
-  const body = JSON.stringify({ error: 'point-of-presence', outcome, reason, primary: null })
+  const body = JSON.stringify({ error: 'load balancer', outcome, reason, primary: null })
   return `http-error status ${status} content-type application/json string '${body}'`
 }
 

@@ -7,7 +7,7 @@ import { formatCount } from '#schema/values.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { paint, type Screen, type Style } from '#world/host/terminal.ts'
 import { caseJournals } from '#report/content/cases.ts'
-import { scopeFacts } from '#report/content/scope.ts'
+import { proofFacts } from '#report/content/proof.ts'
 import { toSentence } from '#report/content/content.ts'
 import { diagnosesOf } from '#report/content/diagnosis.ts'
 import {
@@ -152,7 +152,7 @@ export function renderMapSummary(
     ...renderRows([...changes, ...verdictFacts(journal)], screen),
     ...renderRows(weaknessRows(journal), screen),
     ...renderRows(
-      [...scopeFacts(journal), ...itemRows('Not tested', mapGaps(journal)), ...remarkFacts(journal), ...commands],
+      [...proofFacts(journal), ...itemRows('Not tested', mapGaps(journal)), ...remarkFacts(journal), ...commands],
       screen,
     ),
   ].join('\n')

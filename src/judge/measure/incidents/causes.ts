@@ -1,6 +1,6 @@
 // Finds the start of each incident (consecutive faults or an operator command).
 import { faultName, type FaultSpec } from '#schema/faults/faults.ts'
-import type { FaultRecord, IncidentCause } from '#schema/journal/journal.ts'
+import type { FaultRecord, Incident, IncidentCause } from '#schema/journal/journal.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { trafficKinds } from '#schema/steering/commands.ts'
 import { titleOf } from '#schema/runbook/titles.ts'
@@ -295,4 +295,9 @@ export function timedFaultOf(record: DrillRecord, cause: Cause): FaultRecord | u
 /** Failbacks have separate objectives, and faults from outside the drill are not evaluated. */
 export function countsTowardsRto(cause: IncidentCause): boolean {
   return cause !== 'failback' && cause !== 'outside'
+}
+
+/** A change of the traffic that no client noticed is not worth a row of its own, or a place in a count of incidents. */
+export function hasOwnRow({ cause, restoredMs }: Incident): boolean {
+  return restoredMs !== 0 || trafficKinds.every((kind) => kind !== cause)
 }

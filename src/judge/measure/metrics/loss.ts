@@ -89,6 +89,7 @@ function primaryLoss(context: MeasurementContext, { name, label }: Store): LossR
   const { loss, byIncident } = summarize(context, lost && groups)
   const details: Pick<StoreLoss, 'incomplete' | 'copyAgeMs'> = {}
   if (lossy.length > 0) details.incomplete = { count: all.length - gone.size, places: lossy.map(nameOfPlace) }
+  if (details.incomplete && lossy.every(({ kind }) => kind === 'path')) details.incomplete.isOnlyInPaths = true
   const copyAgeMs = copyAgeMsOf(record)
   if (copyAgeMs !== undefined) details.copyAgeMs = copyAgeMs
   return {

@@ -21,6 +21,8 @@ export interface Assessment {
   readonly lacksProof?: true | undefined
   /** Set if it follows from the manifests, so that no other rule reports it. */
   readonly isExact?: true
+  /** Set if a real backup lacks some of its data. */
+  readonly isLacked?: true
 }
 
 export interface AssessedItem extends StateItem {

@@ -133,16 +133,22 @@ test('an accepted part has the reason that the topology states', () => {
   assert.partialDeepStrictEqual(state!.rows, [{ state: 'accepted', reason: 'It is rebuilt.' }])
 })
 
-test('the block accepts a table or a definition, but never the database', () => {
+test('a table or a definition can be accepted, but the block offers neither after its transfer damaged it', () => {
   const record = recordAtRest({
     afterMove: holders({ ...halved[0]!.store, definitions: withoutProcedure[0]!.store!.definitions }),
   })
-  assert.match(measure(record).state!.block, /^accept:\n {2}tables:\n.*\n {4}- orders\n.*\n {4}- delete_note$/)
+  assert.equal(measure(record).state!.block, '')
   const accept = { ...nothingAccepted, tables: ['ord*', 'delete_note'] }
   assert.equal(measure(withTopology(record, { accept })).verdict, 'pass')
   const unlisted = recordAtRest({ afterMove: [{ holder: 'db', storeError: 'denied' }] }, [database])
   const journal = measure(withTopology(unlisted, { accept: { ...nothingAccepted, parts: ['db'] } }))
   assert.deepEqual([journal.verdict, journal.state!.block], ['unknown', ''])
+})
+
+test('an interrupted drill offers to accept nothing', () => {
+  const record = recordAtRest({ aroundCommands: updated })
+  assert.match(measure(record).state!.block, /- orders$/)
+  assert.equal(measure({ ...record, interruption: 'stopped by Ctrl-C' }).state!.block, '')
 })
 
 test('a case at rest without a comparison does not pass', () => {

@@ -39,7 +39,8 @@ function findLacked(item: StateItem, { lackedByBackup = [] }: RestEvidence): Lac
 function describeLacked(lacked: Lacked): Assessment {
   const tables = lacked.filter(({ name, label }) => label === `table ${name}`)
   const labels = (tables.length > 0 ? tables : lacked).map(({ label }) => `the ${label}`)
-  return unverified(`the real backup lacks ${formatFirstFew(labels, 3)}, which the world has after its setup`)
+  const evidence = `the real backup lacks ${formatFirstFew(labels, 3)}, which the world has after its setup`
+  return { ...unverified(evidence), isLacked: true }
 }
 
 /** One assessment for each name that differs in any comparison. The earliest explanation wins. */

@@ -1,11 +1,13 @@
 // Suggests for each open part whether to transfer it or to accept it, as one block for the topology file.
-import { isEmptyFolder, isInOwnBackup, type StateItem } from '#schema/record/app-state.ts'
+import { isEmptyFolder, type StateItem } from '#schema/record/app-state.ts'
 import { nothingAccepted } from '#schema/topology/accept.ts'
 import { withoutReplicaNumber } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { seemsMisplaced } from './assess.ts'
 import type { Part } from './inventory.ts'
 import { suggestAccepting, type Suggestion, type TransferSettings } from './suggestion.ts'
+
+const acceptingLists = ['parts', 'tables']
 
 const noTransfers: TransferSettings = {
   lists: {},
@@ -44,8 +46,8 @@ function suggestForEmptyFolder({ location, item }: Part): readonly Suggestion[] 
 function suggest(part: Part, topology: Topology, transfers: TransferSettings): readonly Suggestion[] {
   const { location, item } = part
   if (item.kind === 'table') {
-    // The team's own backup has lost or damaged this data, so only the backup needs a change.
-    if (isInOwnBackup(item) && part.state === 'lost') return []
+    // Only the transfer that has lost or damaged this data needs a change.
+    if (part.isLacked || (part.state === 'lost' && item.transfer?.method !== 'none')) return []
     const ofSteps =
       item.successor === item.holder || item.transfer?.method === 'backup'
         ? 'add it to the backup'
@@ -81,15 +83,22 @@ function formatEntry({ name, comment }: Suggestion): readonly string[] {
 export function formatBlock(
   open: readonly Part[],
   topology: Topology,
-  transfers = noTransfers,
-  workers: readonly string[] = [],
+  transfers: TransferSettings | undefined = noTransfers,
+  { workers, hasEndedEarly }: Readonly<{ workers: readonly string[]; hasEndedEarly: boolean }>,
 ): string {
   // The other parts may only show the effects of that step's absence.
   if (open.some(({ missingStep }) => missingStep !== undefined)) return ''
   const { accept: { parts, tables } = nothingAccepted } = topology
-  const suggested = open.flatMap((part) => suggest(part, topology, transfers))
+  const hasSymptom = open.some(({ isWanted }) => isWanted)
+  const suggested = open.flatMap((part) => {
+    // While the app lacks its data, the errors of a service say nothing about that service.
+    const isConsequence = hasSymptom && part.item.kind === 'service' && part.item.successor !== null && !part.lacksProof
+    const mayAccept = !part.isWanted && !isConsequence && !hasEndedEarly
+    return suggest(part, topology, transfers).filter(({ list }) => mayAccept || !acceptingLists.includes(list))
+  })
   const unnamed = workers.filter((worker) => suggested.every(({ name }) => name !== worker))
-  if (suggested.length > 0) suggested.push(...unnamed.map((worker) => suggestForWorker(worker, topology)))
+  if (suggested.length > 0 && !hasEndedEarly)
+    suggested.push(...unnamed.map((worker) => suggestForWorker(worker, topology)))
   function formatList([list, present]: [string, readonly string[]]): readonly string[] {
     const kept = present.filter((name) => !suggested.some(({ replaces }) => replaces?.(list, name)))
     const added = suggested.filter((entry) => entry.list === list && !kept.includes(entry.name))

@@ -46,9 +46,9 @@ function adviceOf(whole: Journal, journal: Journal): readonly Fix[] {
  * outage duration that is only a lower bound.
  */
 function headingOf(journal: Journal, { topic, question, incidentId }: DiagnosisSummary): string {
-  const { t0, restoredMs, restoredRange } = journal.incidents.find(({ id }) => id === incidentId)!
+  const { t0, restoredMs, restoredRange, wasOnlySlow } = journal.incidents.find(({ id }) => id === incidentId)!
   const isLowerBound = topic === 'outage' && Boolean(restoredMs) && restoredRange?.highMs === null
-  const text = isLowerBound ? 'Why was service down?' : question
+  const text = isLowerBound && !wasOnlySlow ? 'Why was service down?' : question
   if (journal.incidents.length === 1) return text
   const onChart = `at ${Math.round(clockOf(journal).secondsOf(t0.ns))} s on the chart`
   // The dashboard counts from the start of the load, because it cannot know when a fault will come.
@@ -102,7 +102,7 @@ export function sectionCard(section: Section): ComponentChild {
 }
 
 function detailsView({ journal, losses }: CaseReport, sections: readonly Section[]): ComponentChild {
-  const elsewhere = new Set([...shownElsewhere, ...setupSections, ...consistencySections, 'rules'])
+  const elsewhere = new Set(['what-happened', ...shownElsewhere, ...setupSections, ...consistencySections, 'rules'])
   const measurements = sections.filter(({ id, isFirst, isInSummary }) => !elsewhere.has(id) && !isFirst && !isInSummary)
   const rules = sections.filter(({ id }) => id === 'rules')
   const steering = sections.filter(({ id }) => id === 'steering').flatMap(sectionContent)
@@ -132,7 +132,7 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
   return (
     <>
       {leadView(leadOf(journal), journal.verdict)}
-      {sections.filter(({ id }) => id === 'app-state').map(sectionCard)}
+      {sections.filter(({ id }) => id === 'what-happened' || id === 'app-state').map(sectionCard)}
       <div class="beside">
         <div class="stack answers">
           <section class="card timeline">{timelineView(timeline, timeline.opening)}</section>
