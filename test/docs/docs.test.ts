@@ -200,6 +200,12 @@ for (const folder of ['docs', 'contributing'])
     )
   })
 
+for (const [page, maxWords] of Object.entries({ 'verdicts.md': 1000, 'limits.md': 1200 }))
+  void test(`${page} has at most ${maxWords} words, because details belong in the reference`, () => {
+    const wordCount = read(`docs/explanation/${page}`).trim().split(/\s+/).length
+    assert.ok(wordCount <= maxWords, `it has ${wordCount} words`)
+  })
+
 void test('every YAML example matches its schema', () => {
   const examples = userPages.flatMap((page) => codeBlocks(read(page)).filter(({ language }) => language === 'yaml'))
   assert.ok(examples.length > 20)

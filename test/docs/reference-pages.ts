@@ -139,7 +139,7 @@ function faultsPage(): string {
   })
   return page(
     'Faults',
-    'A [step](runbooks.md#faults) such as `fault: { id: outage, kind: power-loss, target: region of primary }` injects a fault. Unless stated below, its [target](runbooks.md#targets) is a region or a list of services. Every fault accepts these keys:',
+    'A [step](runbooks.md#faults) such as `fault: { id: outage, kind: power-loss, target: region of primary }` injects a fault. Unless stated below, its [target](runbooks.md#targets) is a region or a list of services. Some faults [differ from the real event](runbooks.md#differences-from-real-faults). Every fault accepts these keys:',
     keyList(faults[0] ?? {}, isCommon),
     '## Faults for your own stack',
     ...sections.flatMap(({ fitsAnyStack, blocks }) => (fitsAnyStack ? blocks : [])),
@@ -185,7 +185,7 @@ function rulesPage(): string {
   return page(
     'Rules',
     'Rules, and nothing else, decide the [verdict](../explanation/verdicts.md). Each has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`.',
-    'Each entry states when the rule passes, with its [excuses](#excuses) in parentheses. `firedrill list rules ID` adds the remedy, and also knows the rules of the shipped stacks.',
+    'Each entry states when the rule passes, with its [excuses](#excuses) in parentheses. `firedrill list rules ID` adds the remedy, and also knows the rules of the shipped stacks. [Checks in detail](checks.md) describes the evidence and the limits of the main rules.',
     ...sections,
     '## Excuses',
     'A failure becomes `unknown` if the rule accepts one of these causes, and the cause can explain all that went wrong. An excuse never gives a pass.',
