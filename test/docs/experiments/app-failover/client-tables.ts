@@ -1,4 +1,4 @@
-// Generates the tables of docs/clients.md and the README from the result of the experiment `clients`, and from the libraries' advice.
+// Generates the tables of docs/clients.md from the result of the experiment `clients`, and from the libraries' advice.
 import { caseTable } from '#features/app-failover/cases/table.ts'
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'

@@ -16,7 +16,6 @@ const read = (file: string): string => readFileSync(join(checkout, file), 'utf8'
 
 void test('the published tables match the stored results (regenerate with `npm run docs`)', async (context) => {
   const minRunsByPage = {
-    'README.md': 5,
     'docs/benchmarks.md': 3,
     'docs/clients.md': 1,
     'docs/how-to/second-region.md': 1,
