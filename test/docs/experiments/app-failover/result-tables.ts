@@ -41,9 +41,13 @@ function gridOf(headings: readonly string[], rows: readonly (readonly string[])[
 
 const titlesOf = (columns: readonly string[]): readonly string[] => columns.map((metric) => metrics[metric]!.title)
 
-function medians(result: Result, columns: readonly string[]): readonly string[] {
-  const rows = rowsByName(result).map(([name, row]) => [name, ...columns.map((metric) => cellOf(row, metric, false))])
-  return gridOf(['', ...titlesOf(columns)], rows)
+function runTable(result: Result, columns: readonly string[]): readonly string[] {
+  const rows = rowsByName(result).map(([name, row]) => [
+    name,
+    describeRuns(row),
+    ...columns.map((metric, index) => cellOf(row, metric, index === 0 || variesWidely(row, metric))),
+  ])
+  return gridOf(['', 'runs', ...titlesOf(columns)], rows)
 }
 
 function describeOrder({ series }: Result, metric: string): readonly string[] {
@@ -53,18 +57,13 @@ function describeOrder({ series }: Result, metric: string): readonly string[] {
 
 /** Adds only the order and the origin of the runs. The page's own text states the assumptions and explains the results. */
 function details(result: Result, columns: readonly string[]): readonly string[] {
-  const rows = rowsByName(result).map(([name, row]) => [
-    name,
-    describeRuns(row),
-    ...columns.map((metric, index) => cellOf(row, metric, index === 0 || variesWidely(row, metric))),
-  ])
   const environments = new Set(result.series.flatMap(({ runs }) => runs.map((run) => run.environment)))
   const origins = [...environments].map((environment) => `Measured with ${environment}.`)
   const notes = [...describeOrder(result, columns[0]!), ...origins].map((note) => `- ${escapeParagraph(note)}`)
-  return [...gridOf(['', 'runs', ...titlesOf(columns)], rows), ...notes, '']
+  return [...runTable(result, columns), ...notes, '']
 }
 
-const forms: Readonly<Record<string, typeof details>> = { medians, details }
+const forms: Readonly<Record<string, typeof details>> = { runs: runTable, details }
 
 /** The recovery curve of each variant's first run, as steps. */
 function curvesOf(result: Result): Chart {
