@@ -61,7 +61,7 @@ const droppedResponseHeader =
   /^(connection|keep-alive|transfer-encoding|strict-transport-security|content-security-policy.*|report-to|reporting-endpoints)$/
 /** The values of `Sec-Fetch-Dest` for the files that may come from any host. */
 const assetDestinations = new Set(['script', 'style', 'image', 'font', 'audio', 'video'])
-/** The limits on a recording's size (docs/explanation/limits.md). A test suite may send far more than a person. */
+/** The limits on a recording's size (docs/how-to/record.md). A test suite may send far more than a person. */
 export const maxRecordedRequests = 5000
 const maxRecordedMiB = 512
 

@@ -1,5 +1,5 @@
 // Findings: observations about the system that do not affect the verdict, but that the user can act on. The most
-// important come first. A limit that applies to every drill of a kind belongs in docs/explanation/limits.md instead.
+// important come first. A limit that applies to every drill of a kind belongs in docs/reference/checks.md instead.
 import { effectHint } from '#schema/load/effect.ts'
 import { findBusyWorkers, findUnexercised, findUnexercisedOriginals } from '#judge/measure/services/exercised.ts'
 import type { FaultRecord, StepRecord } from '#schema/journal/journal.ts'
