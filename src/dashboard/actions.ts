@@ -10,28 +10,15 @@ import type { ApprovalAnswer } from '#schema/world/live-drill.ts'
 import { UserError } from '#util/errors.ts'
 import { approvalFile } from '#world/host/checkout.ts'
 import { isAlive } from '#world/host/process-lock.ts'
-import { isRegionDead } from './compose-state.ts'
 import type { WorldObservations } from './observed.ts'
 
 export const approvalRequest = z.strictObject({ id: z.string(), approved: z.boolean() })
 
-export async function listOffers(observed: WorldObservations, subject: string): Promise<readonly Offer[]> {
-  if ((await findInteractiveDrill(observed.world)) === null) return []
-  const { world, stack } = observed
+export async function listOffers({ world, stack }: WorldObservations, subject: string): Promise<readonly Offer[]> {
+  if ((await findInteractiveDrill(world)) === null) return []
   // The state of the world must not show in the offers while the fault is hidden.
-  if (await isFaultHidden(world)) return requestOffers(world, { subject, mayLoseData: false })
-  const offers = await requestOffers(world, { subject, mayLoseData: stack?.mayLoseData === true })
-  return withoutImpossible(observed, subject, offers)
-}
-
-/** Omits the operator commands of a failed region, because they all move the primary to it. */
-export function withoutImpossible(
-  observed: WorldObservations,
-  subject: string,
-  offers: readonly Offer[],
-): readonly Offer[] {
-  const isDead = observed.topology.regions.some((name) => subject === `region ${name}` && isRegionDead(observed, name))
-  return isDead ? offers.filter(({ step }) => !('action' in step)) : offers
+  const mayLoseData = stack?.mayLoseData === true && !(await isFaultHidden(world))
+  return requestOffers(world, { subject, mayLoseData })
 }
 
 /** @throws UserError if no interactive drill runs, or if the step is refused or fails */

@@ -4,13 +4,12 @@ import { topologyFromOptions } from '#cli/options/topology-options.ts'
 import type { ContainerFacts, Target } from '#schema/topology/service.ts'
 import type { LinksReply } from '#schema/world/wan.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { a, b, na } from '#test/fixtures/layouts.ts'
+import { a, b, eu, na } from '#test/fixtures/layouts.ts'
 import { multiWriterTopology } from '#test/fixtures/multi-writer.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { dataSetsOf } from '#extensions/registry.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { listServices } from '#world/registry.ts'
-import { withoutImpossible } from './actions.ts'
 import { ClientHistory } from './client-history.ts'
 import { composeState } from './compose-state.ts'
 import { emptyObservations } from './observed.ts'
@@ -30,14 +29,13 @@ test('a killed primary and its region are not shown as primary, even before the 
   assert.deepEqual(rolesIf('exited'), [null, 'down'])
 })
 
-test('the menu offers no move to a region that has lost power, from the injection until the heal', () => {
+test('a region that has lost power is down, from the injection until the heal', () => {
   const { topology } = createFakeWorld()
   const observed = emptyObservations('w', topology)
-  const offers = [
-    { label: 'Fail over', summary: '', step: { action: 'failover' } },
-    { label: 'Drain', summary: '', step: { drain: a } },
-  ]
-  const labelsOf = (region: string) => withoutImpossible(observed, `region ${region}`, offers).map(({ label }) => label)
+  const failures = () =>
+    composeState(observed, 0)
+      .regions.map(({ failure }) => failure)
+      .slice(0, 2)
   const entry = {
     id: 'd.x',
     drill: 'd',
@@ -48,15 +46,26 @@ test('the menu offers no move to a region that has lost power, from the injectio
     expiresNs: '0',
   }
   observed.ledger = { entries: [entry], past: [] }
-  assert.deepEqual(labelsOf(a), ['Drain'])
-  assert.deepEqual(labelsOf(b), ['Fail over', 'Drain'])
+  assert.deepEqual(failures(), ['down', null])
 
   observed.ledger = { entries: [{ ...entry, healing: true }], past: [] }
-  assert.deepEqual(labelsOf(a), ['Fail over', 'Drain'])
+  assert.deepEqual(failures(), [null, null])
   observed.containers = listServices(topology).map(
     ({ site, service }) => ({ site, service, state: 'exited' }) as ContainerFacts,
   )
-  assert.deepEqual(labelsOf(a), ['Drain'])
+  assert.deepEqual(failures(), ['down', 'down'])
+})
+
+test('a region is cut off if all its links are, and drained according to the latest overrides', () => {
+  const observed = emptyObservations('w', multiWriterTopology)
+  const agent = createFakeWorld().agents.of('glb.na')
+  observed.steering[na] = { ...agent, traffic: { version: '2', shifts: {}, drained: [b] } }
+  observed.steering[eu] = { ...agent, traffic: { version: '1', shifts: {}, drained: [a] } }
+  observed.links = { effective: [], fenced: [a], layers: [] } as unknown as LinksReply
+  assert.partialDeepStrictEqual(composeState(observed, 0).regions, [
+    { name: a, failure: 'cut off', isDrained: false },
+    { name: b, failure: null, isDrained: true },
+  ])
 })
 
 test('steered clients use the link of their route, and a cut is shown in one or both directions', () => {

@@ -2,8 +2,9 @@
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { faultOf } from '#chaos/library.ts'
 import { targetableServices } from '#chaos/proof/targets.ts'
-import { describeStack } from '#extensions/registry.ts'
+import { dataSetsOf, describeStack } from '#extensions/registry.ts'
 import { parseOrDefault } from '#schema/faults/fault-target.ts'
+import type { TrafficOverrides } from '#schema/steering/agent.ts'
 import { isRegion, loadAreasOf } from '#schema/topology/layout.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
 import { includesTarget, type Service, shortName, targetName } from '#schema/topology/service.ts'
@@ -12,7 +13,7 @@ import type { LedgerEntry } from '#schema/world/wan.ts'
 import { hostStatuses } from '#world/remote-hosts/host-status.ts'
 import { faultsOf } from './faults.ts'
 import { linksOf } from './links.ts'
-import type { DashboardState, OutageState, RegionView, ServiceState, TimelineEntry } from './model/state.ts'
+import type { DashboardState, LinkState, OutageState, RegionView, ServiceState, TimelineEntry } from './model/state.ts'
 import { stateOfContainer, toWallMs, type WorldObservations } from './observed.ts'
 
 const shownEvents = 40
@@ -35,7 +36,7 @@ export function composeState(observed: WorldObservations, wallMs: number): Dashb
     stack: stack?.headline ?? null,
     warnings: warningsOf(observed),
     series: { ...series, startMs: toWall(series.startMs) },
-    regions: topology.regions.map((region) => regionOf(observed, region)),
+    regions: regionsOf(observed, links),
     services: [...clientsOf(observed, nowMs), ...services],
     links,
     faults: faultsOf(observed, links),
@@ -100,7 +101,7 @@ function awakeServicesIn(observed: WorldObservations, name: Region): readonly Se
  * Whether the region has failed. Its containers alone do not show that while a fault is being injected, or if they are
  * all stopped on purpose, as in a fenced region.
  */
-export function isRegionDead(observed: WorldObservations, name: Region): boolean {
+function isRegionDead(observed: WorldObservations, name: Region): boolean {
   const { topology, ledger } = observed
   const takesRegion = (entry: LedgerEntry): boolean =>
     faultOf(topology, entry.kind).takesRegion === true && regionsAffectedBy(topology, entry).includes(name)
@@ -110,19 +111,49 @@ export function isRegionDead(observed: WorldObservations, name: Region): boolean
   return services.length > 0 && services.every(({ state }) => ['exited', 'paused', 'dead'].includes(state))
 }
 
-function regionOf(observed: WorldObservations, name: Region): RegionView {
+/** Whether a fault cuts the network around the region. The links cannot show that if there is only one. */
+function isPartitioned({ topology, ledger }: WorldObservations, name: Region): boolean {
+  return ledger.entries.some(
+    ({ kind, target, healing }) =>
+      target === `region ${name}` && healing !== true && faultOf(topology, kind).cuts !== undefined,
+  )
+}
+
+/** The operator's latest overrides. An agent that is cut off may still have earlier ones. */
+function overridesOf({ steering }: WorldObservations): TrafficOverrides | undefined {
+  const known = Object.values(steering).flatMap((agent) => agent?.traffic ?? [])
+  return known.toSorted((left, right) => Number(BigInt(left.version) - BigInt(right.version))).at(-1)
+}
+
+function regionOf(observed: WorldObservations, name: Region, links: readonly LinkState[]): RegionView {
   const { stack, topology } = observed
+  const id = `region ${name}`
   const services = awakeServicesIn(observed, name)
   const own = stack?.regions[name]
   const isFenced = topology.rebuildsFormerPrimary && name === topology.home && services.length === 0
   const best = (['primary', 'standby'] as const).find((role) => services.some((service) => service.role === role))
+  const ownLinks = links.filter(({ from, to }) => from === id || to === id)
+  const hasNoLink = ownLinks.length > 0 && ownLinks.every(({ condition }) => condition === 'down')
+  const isCause = isPartitioned(observed, name) || (ownLinks.length > 1 && !isFenced)
+  let failure: RegionView['failure'] = hasNoLink && isCause ? 'cut off' : null
+  if (isRegionDead(observed, name)) failure = 'down'
+  const role = failure === 'down' || isFenced ? 'down' : (own?.role ?? best ?? 'no data')
   return {
-    id: `region ${name}`,
+    id,
     name,
-    role: isRegionDead(observed, name) || isFenced ? 'down' : (own?.role ?? best ?? 'no data'),
+    role,
+    failure,
+    isDrained: overridesOf(observed)?.drained.includes(name) ?? null,
+    isOnlyPrimary: role === 'primary' && dataSetsOf(topology).length === 1,
     caption: isFenced || own?.fenced === true ? 'fenced' : (own?.caption ?? ''),
     facts: own?.facts ?? [],
   }
+}
+
+function regionsOf(observed: WorldObservations, links: readonly LinkState[]): readonly RegionView[] {
+  const regions = observed.topology.regions.map((name) => regionOf(observed, name, links))
+  const hasRivals = regions.filter(({ role }) => role === 'primary').length > 1
+  return hasRivals ? regions.map((region) => ({ ...region, isOnlyPrimary: false })) : regions
 }
 
 /** The drill's measurement of an outage replaces the estimate. Times are on the world's clock. */

@@ -1,5 +1,5 @@
 // Reduces the state to what clients see, for a blind game day. Every field is listed, so that a new one cannot leak.
-import type { DashboardState, ServiceState } from './model/state.ts'
+import type { DashboardState, RegionView, ServiceState } from './model/state.ts'
 
 export function concealState(state: DashboardState): DashboardState {
   const { world, label, hasContainers, clients, series, drill, busyWith } = state
@@ -15,7 +15,7 @@ export function concealState(state: DashboardState): DashboardState {
     drill,
     stack: null,
     warnings: [],
-    regions: state.regions.map(({ id, name }) => ({ id, name, role: 'unknown', caption: '', facts: [] })),
+    regions: state.regions.map(concealRegion),
     services: state.services.map(concealService),
     // Hide the links entirely, because a new link could reveal a failover.
     links: [],
@@ -25,6 +25,10 @@ export function concealState(state: DashboardState): DashboardState {
     }),
     timeline: [],
   }
+}
+
+function concealRegion({ id, name }: RegionView): RegionView {
+  return { id, name, role: 'unknown', failure: null, isDrained: null, isOnlyPrimary: false, caption: '', facts: [] }
 }
 
 function concealService({ id, label, region, isClient, state }: ServiceState): ServiceState {

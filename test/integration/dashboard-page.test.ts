@@ -47,12 +47,25 @@ void test('the plot makes room for the label of the first fault', async () => {
 })
 
 void test('a double click opens a menu, which returns the focus, and a refusal is shown', async () => {
-  await page.getByText('Region a').first().dblclick()
+  await page.getByText('Region c').first().dblclick()
   await offer(page, /^Fail back/).waitFor()
   await auditDashboard(page)
   await assertPosts(() => enter(offer(page, /^Fail back/)), { step: { action: 'failback' } })
   await page.getByRole('alert').getByText('not now').waitFor()
-  assert.equal(await page.locator(':focus').getAttribute('aria-label'), 'Region a down')
+  assert.equal(await page.locator(':focus').getAttribute('aria-label'), 'Region c standby')
+})
+
+void test('an open menu, the picture and the status line change together', async () => {
+  await enter(button(page, /^Region c/))
+  await offer(page, /^Fail back/).waitFor()
+  const cutOff = { failure: 'cut off', isDrained: true } as const
+  const regions = regionLost.regions.map((region) => (region.name === 'c' ? { ...region, ...cutOff } : region))
+  live.publish({ ...regionLost, regions })
+  await page.getByText('No faults or commands are available here').waitFor()
+  await button(page, 'Close').click()
+  await button(page, 'Region c cut off · drained').waitFor()
+  await page.getByText('all requests fail · region c is cut off · region c is drained').waitFor()
+  live.publish(regionLost)
 })
 
 void test('the menu of a service that no request used says that a fault would test nothing', async () => {

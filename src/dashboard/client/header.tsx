@@ -1,7 +1,6 @@
 // The headline, and the button that ends a game day or opens its report.
 import type { ComponentChild } from 'preact'
 import { formatSpan } from '../model/format.ts'
-import type { Headline } from '../model/headline.ts'
 import { moveFocus, type View } from './view.ts'
 
 function describeProgress({ state: { drill, hasContainers, busyWith }, nowMs }: View): ComponentChild {
@@ -20,7 +19,7 @@ function describeProgress({ state: { drill, hasContainers, busyWith }, nowMs }: 
   return drill.steps.length === 0 ? 'Measuring the baseline…' : 'Finishing…'
 }
 
-export function Header(view: View & { readonly headline: Headline }): ComponentChild {
+export function Header(view: View): ComponentChild {
   const { state, isConnected, canAct, actions, headline } = view
   const appUrl = state.drill?.interactive?.appUrl
   function finish(): void {

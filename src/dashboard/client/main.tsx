@@ -1,6 +1,6 @@
 // Dashboard entry point: receives the live state and renders the page.
 import { type ComponentChild, render } from 'preact'
-import { headlineOf } from '../model/headline.ts'
+import { situationOf } from '../model/situation.ts'
 import type { DashboardState } from '../model/state.ts'
 import { useActions } from './actions.ts'
 import { connect } from './connection.ts'
@@ -26,18 +26,15 @@ function Dashboard({ state }: { readonly state: DashboardState }): ComponentChil
   const { drill } = state
   const isConnected = disconnection === null
   const canAct = isConnected && drill?.interactive?.isOpen === true && drill.isAlive
-  const view = { state, nowMs, isConnected, canAct, actions }
-  let headline = headlineOf(state, nowMs)
-  // A verdict stays true after its world has been removed.
-  if (disconnection !== null && !drill?.verdict)
-    headline = { tone: 'plain', text: 'Disconnected', detail: disconnection }
+  const { headline, status } = situationOf(state, nowMs, disconnection)
+  const view = { state, headline, status, nowMs, isConnected, canAct, actions }
   document.title = `${drill?.approval ? 'Waiting for you' : headline.text} · ${state.world} · firedrill`
   return (
     <>
       <a class="skip" href="#panels">
         Skip the picture
       </a>
-      <Header {...view} headline={headline} />
+      <Header {...view} />
       <main class={isConnected || drill?.verdict ? '' : 'stale'}>
         <div class="column">
           {state.hasContainers && <Picture {...view} />}

@@ -3,6 +3,7 @@ import type { ComponentChild } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Offer } from '#schema/world/interactive-drill.ts'
 import { describeLink, describeRegion, describeService, linkName } from '../model/picture.ts'
+import { isPossible } from '../model/situation.ts'
 import type { DashboardState } from '../model/state.ts'
 import { fetchOffers } from './api.ts'
 import type { View } from './view.ts'
@@ -22,25 +23,27 @@ function titleOf({ services, regions, links }: DashboardState, subject: string):
 }
 
 interface OffersView {
+  readonly state: DashboardState
   readonly subject: string
   /** The offers depend on the state of the subject, so they are fetched again when this changes. */
   readonly status: string
   readonly choose: (offer: Offer) => void
 }
 
-function Offers({ subject, status, choose }: OffersView): ComponentChild {
+function Offers({ state, subject, status, choose }: OffersView): ComponentChild {
   const [offers, setOffers] = useState<readonly Offer[] | Error | null>(null)
   useEffect(() => void fetchOffers(subject).then(setOffers, setOffers), [subject, status])
   if (offers === null) return <p class="soft">Loading…</p>
   if (offers instanceof Error) return <p role="alert">{offers.message}</p>
-  if (offers.length === 0) return <p class="soft">No faults or commands are available here.</p>
-  const groups = Map.groupBy(offers, ({ step }) => (step.fault === undefined ? 'Commands' : 'Faults'))
+  const possible = offers.filter((offer) => isPossible(state, subject, offer))
+  if (possible.length === 0) return <p class="soft">No faults or commands are available here.</p>
+  const groups = Map.groupBy(possible, ({ step }) => (step.fault === undefined ? 'Commands' : 'Faults'))
   return [...groups].map(([title, members]) => (
     <>
       <h3>{title}</h3>
       <div class="choices">
         {members.map((offer) => (
-          <button title={offer.summary} onClick={() => choose(offer)}>
+          <button key={offer.label} title={offer.summary} onClick={() => choose(offer)}>
             {offer.label}
           </button>
         ))}
@@ -84,7 +87,7 @@ export function Menu({ state, canAct, actions, subject, select }: MenuView): Com
             Add a request that uses it with <code>firedrill record</code>.
           </p>
         )}
-        {canAct && <Offers key={subject} subject={subject} status={status} choose={choose} />}
+        {canAct && <Offers key={subject} state={state} subject={subject} status={status} choose={choose} />}
         {!canAct && (
           <p class="soft">
             Faults are offered while <code>firedrill gameday</code> runs.

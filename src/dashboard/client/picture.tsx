@@ -36,18 +36,23 @@ function toneOf({ state, role }: ServiceState): Tone {
   return state === 'running' && role === 'primary' ? 'strong' : (serviceTones[state] ?? 'bad')
 }
 
+function toneOfRegion({ role, failure, isDrained }: RegionView): Tone {
+  if (failure !== null) return 'bad'
+  return isDrained === true && role !== 'down' ? 'doubt' : regionTones[role]
+}
+
 export function Picture(view: View): ComponentChild {
-  const { state, canAct } = view
+  const { state, status, canAct } = view
   const [subject, select] = useState<string | null>(null)
   const outline = outlineOf(state)
   const screen = phone.matches ? 'narrow' : 'wide'
   const placement = useMemo(() => placePicture(outline, screen), [JSON.stringify(outline), screen])
   const targets = new Set(state.faults.filter((fault) => fault.state === 'active').flatMap(({ touches }) => touches))
 
-  function nodeOf(id: string, label: string, status: string, tone: Tone): GraphNode {
-    const node = { id, label, tone, caption: status, title: `${label} ${status}`.trim(), onSelect: () => select(id) }
+  function nodeOf(id: string, label: string, caption: string, tone: Tone): GraphNode {
+    const node = { id, label, tone, caption, title: `${label} ${caption}`.trim(), onSelect: () => select(id) }
     if (!targets.has(id) || tone === 'bad') return node
-    return { ...node, tone: 'doubt', caption: status || 'has a fault', title: `${node.title} has a fault` }
+    return { ...node, tone: 'doubt', caption: caption || 'has a fault', title: `${node.title} has a fault` }
   }
   function serviceNode(service: ServiceState): GraphNode {
     const node = nodeOf(service.id, service.label, describeService(service), toneOf(service))
@@ -55,11 +60,7 @@ export function Picture(view: View): ComponentChild {
     return { ...node, title: `${node.title}${place}`, isExternal: service.isClient }
   }
   function regionNode(region: RegionView): GraphNode {
-    const { id, name, role } = region
-    const links = state.links.filter(({ from, to }) => from === id || to === id)
-    const isCutOff = role !== 'down' && links.length > 1 && links.every(({ condition }) => condition === 'down')
-    if (isCutOff) return nodeOf(id, `Region ${name}`, 'cut off', 'bad')
-    return nodeOf(id, `Region ${name}`, describeRegion(region), regionTones[role])
+    return nodeOf(region.id, `Region ${region.name}`, describeRegion(region), toneOfRegion(region))
   }
   function edgeOf({ from, to, link, hasLabel }: Line): GraphEdge {
     const title = `${linkName(link)} ${describeLink(link)}`
@@ -77,14 +78,14 @@ export function Picture(view: View): ComponentChild {
   return (
     <section id="picture" class="card" aria-label="Services">
       <div class="row">
-        <h2>{state.stack?.text ?? 'Services'}</h2>
+        <h2>{status?.title ?? 'Services'}</h2>
         {state.isBlind && <p class="soft">Their state is hidden</p>}
         {canAct && !state.isBlind && <p class="soft">Select {choices} to inject a fault</p>}
       </div>
       {serviceGraphView(graph, placement)}
-      {state.stack !== null && (
-        <small class="one-line" title={state.stack.detail}>
-          {state.stack.detail}
+      {status !== null && (
+        <small class="one-line" title={status.detail}>
+          {status.detail}
         </small>
       )}
       {subject !== null && <Menu {...view} subject={subject} select={select} />}

@@ -1,8 +1,9 @@
+import type { Situation } from '../model/situation.ts'
 import type { DashboardState } from '../model/state.ts'
 import type { Actions } from './actions.ts'
 
 /** The properties of each part of the page. */
-export interface View {
+export interface View extends Situation {
   readonly state: DashboardState
   readonly nowMs: number
   readonly isConnected: boolean

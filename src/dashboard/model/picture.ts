@@ -75,6 +75,8 @@ export function describeService({ state, role }: ServiceState): string {
   return state === 'running' ? (role ?? '') : state.replace('-', ' ')
 }
 
-export function describeRegion({ role, caption }: RegionView): string {
-  return [role, caption].filter((text) => text !== '' && text !== 'unknown').join(' · ')
+export function describeRegion({ role, failure, isDrained, caption }: RegionView): string {
+  const texts = failure === 'cut off' ? [failure] : [role, caption]
+  if (isDrained === true) texts.push('drained')
+  return texts.filter((text) => text !== '' && text !== 'unknown').join(' · ')
 }

@@ -48,6 +48,12 @@ export interface RegionView {
   readonly id: string
   readonly name: string
   readonly role: RegionState['role']
+  /** Why the region is out of service. A region that is only stopped on purpose is available. */
+  readonly failure: 'down' | 'cut off' | null
+  /** Null if no steering agent has reported it. */
+  readonly isDrained: boolean | null
+  /** Whether it has the world's only primary, so that no command has anything to move to it. */
+  readonly isOnlyPrimary: boolean
   /** A short text beside the role, such as `fenced`. It may be empty. */
   readonly caption: string
   readonly facts: readonly Fact[]
