@@ -13,7 +13,7 @@ import { runProcess } from '#util/child-process.ts'
 import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { cutPrimaryRegion, playGameDay } from '../rigs/play-dashboard.ts'
 import { openChromium } from '../rigs/chromium.ts'
-import { button } from '../rigs/dashboard-page.ts'
+import { button, finishGameDay } from '../rigs/dashboard-page.ts'
 import { cliEntryPoint, firedrill } from '../rigs/firedrill.ts'
 
 const world = 'pictures'
@@ -45,7 +45,7 @@ async function takeDashboard(browser: Browser): Promise<void> {
     await button(page, 'Add').click()
     await page.getByText('needed no operator').first().waitFor()
     await takeAll(page, 'dashboard', 900)
-    await button(page, 'Finish').click()
+    await finishGameDay(page)
   })
 }
 

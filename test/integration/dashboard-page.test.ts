@@ -5,7 +5,7 @@ import fastify from 'fastify'
 import type { Browser, Page } from 'playwright-core'
 import { regionLost } from '#test/fixtures/dashboard-states.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
-import { auditDashboard, button, desktop, enter, headline, offer } from '#test/rigs/dashboard-page.ts'
+import { auditDashboard, button, desktop, enter, finishGameDay, headline, offer } from '#test/rigs/dashboard-page.ts'
 import { StateBroadcaster } from '#dashboard/live.ts'
 import { renderPage } from '#dashboard/page.ts'
 
@@ -84,6 +84,27 @@ void test('a note that was not recorded stays in its field', async () => {
   await assertPosts(() => enter(page.getByLabel('Write a note'), 'Paged'), { step: { note: 'Paged' } })
   await page.getByRole('alert').waitFor()
   assert.equal(await page.getByLabel('Write a note').inputValue(), 'Paged')
+})
+
+void test('Finish asks first, and does not finish until the typed note has been recorded', async () => {
+  const steps: unknown[] = []
+  let status = 409
+  await page.route('**/api/steps', (route) => {
+    steps.push(route.request().postDataJSON().step)
+    return route.fulfill({ status, json: { done: '', reason: 'no notes' } })
+  })
+  await page.getByLabel('Write a note').fill('Last words')
+  await button(page, 'Finish').click()
+  await auditDashboard(page)
+  await button(page, 'Cancel').click()
+  await finishGameDay(page)
+  await page.getByRole('alert').getByText('no notes').waitFor()
+  status = 200
+  const finished = page.waitForResponse((response) => response.request().postDataJSON()?.step === 'finish')
+  await finishGameDay(page)
+  await finished
+  await page.unrouteAll()
+  assert.deepEqual(steps, [{ note: 'Last words' }, { note: 'Last words' }, 'finish'])
 })
 
 void test('a blind game day records that the team noticed, and what it suspects', async () => {

@@ -51,3 +51,8 @@ export async function newPage(context: TestContext): Promise<Page> {
   context.after(() => browser.close())
   return (await browser.newContext({ viewport: desktop })).newPage()
 }
+
+export async function finishGameDay(page: Page): Promise<void> {
+  await enter(button(page, /^Finish/))
+  await enter(button(page, 'Yes, finish'))
+}

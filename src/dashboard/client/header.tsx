@@ -1,6 +1,8 @@
 // The headline, and the button that ends a game day or opens its report.
 import type { ComponentChild } from 'preact'
+import { useRef } from 'preact/hooks'
 import { formatSpan } from '../model/format.ts'
+import { submitDrafts } from './text-form.tsx'
 import { moveFocus, type View } from './view.ts'
 
 function describeProgress({ state: { drill, hasContainers, busyWith }, nowMs }: View): ComponentChild {
@@ -19,13 +21,37 @@ function describeProgress({ state: { drill, hasContainers, busyWith }, nowMs }: 
   return drill.steps.length === 0 ? 'Measuring the baseline…' : 'Finishing…'
 }
 
+function Finish({ state, actions }: View): ComponentChild {
+  const dialog = useRef<HTMLDialogElement>(null)
+  async function finish(): Promise<void> {
+    dialog.current!.close()
+    moveFocus('headline')
+    if (await submitDrafts()) await actions.send('finish')
+  }
+  return (
+    <>
+      <button class="primary" onClick={() => dialog.current!.showModal()}>
+        {state.isBlind ? 'Finish and reveal' : 'Finish'}
+      </button>
+      <dialog ref={dialog} id="finish" aria-labelledby="finish-title">
+        <div>
+          <h2 id="finish-title">Finish the game day?</h2>
+          <p>firedrill adds any note that you have typed, heals all faults and writes the report.</p>
+          <div class="row">
+            <button onClick={() => dialog.current!.close()}>Cancel</button>
+            <button class="primary" onClick={() => void finish()}>
+              Yes, finish
+            </button>
+          </div>
+        </div>
+      </dialog>
+    </>
+  )
+}
+
 export function Header(view: View): ComponentChild {
   const { state, isConnected, canAct, actions, headline } = view
   const appUrl = state.drill?.interactive?.appUrl
-  function finish(): void {
-    moveFocus('headline')
-    void actions.send('finish')
-  }
   return (
     <header class={`card tinted ${headline.tone}`}>
       <div class="headline">
@@ -48,11 +74,7 @@ export function Header(view: View): ComponentChild {
             </a>
           )}
           <span class="soft">{describeProgress(view)}</span>
-          {canAct && (
-            <button class="primary" onClick={finish}>
-              {state.isBlind ? 'Finish and reveal' : 'Finish'}
-            </button>
-          )}
+          {canAct && <Finish {...view} />}
           {isConnected && state.drill?.hasReport && (
             <button class="primary" onClick={() => void actions.openReport()}>
               Open the report

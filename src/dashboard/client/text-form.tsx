@@ -1,5 +1,5 @@
 import type { ComponentChild } from 'preact'
-import { useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 
 interface Properties {
   readonly label: string
@@ -8,18 +8,36 @@ interface Properties {
   readonly send: (text: string) => Promise<boolean>
 }
 
+/** The function that submits each form on the page, by its label. */
+const submitters = new Map<string, () => Promise<boolean>>()
+
+/** Records the texts that were typed but not submitted. Resolves to false if one was not recorded. */
+export async function submitDrafts(): Promise<boolean> {
+  const results = await Promise.all([...submitters.values()].map((submit) => submit()))
+  return results.every(Boolean)
+}
+
 export function TextForm({ label, button, send }: Properties): ComponentChild {
   const field = useRef<HTMLInputElement>(null)
-  async function submit(event: Event): Promise<void> {
-    event.preventDefault()
+  async function submit(): Promise<boolean> {
     const input = field.current!
     const text = input.value.trim()
-    if (text === '') return
+    if (text === '') return true
     input.value = ''
-    if (!(await send(text))) input.value ||= text
+    const isRecorded = await send(text)
+    if (!isRecorded) input.value ||= text
+    return isRecorded
   }
+  function onSubmit(event: Event): void {
+    event.preventDefault()
+    void submit()
+  }
+  useLayoutEffect(() => {
+    submitters.set(label, submit)
+    return () => void submitters.delete(label)
+  })
   return (
-    <form class="row" onSubmit={(event) => void submit(event)}>
+    <form class="row" onSubmit={onSubmit}>
       <input ref={field} aria-label={label} placeholder={label} />
       <button>{button}</button>
     </form>

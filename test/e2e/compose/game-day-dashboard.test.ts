@@ -5,7 +5,16 @@ import type { Page } from 'playwright-core'
 import { assertPassed } from '../../rigs/assert-passed.ts'
 import { assertReplays, assertRtoMatchesLog } from '../../rigs/game-day-browser.ts'
 import { playGameDay } from '../../rigs/play-dashboard.ts'
-import { auditDashboard, button, enter, headline, measuredOutage, newPage, offer } from '../../rigs/dashboard-page.ts'
+import {
+  auditDashboard,
+  button,
+  enter,
+  finishGameDay,
+  headline,
+  measuredOutage,
+  newPage,
+  offer,
+} from '../../rigs/dashboard-page.ts'
 import { dashboardUrl } from '../../rigs/dashboard-url.ts'
 import { firedrill } from '../../rigs/firedrill.ts'
 import { testWorldName } from '../../rigs/world-name.ts'
@@ -56,7 +65,7 @@ void test('a game day in the browser passes, agrees with the operation log, and 
     assert.doesNotMatch(page.url(), /token/)
     await slowDatabaseByMouse(page)
     await failOverByKeyboard(page)
-    await enter(button(page, 'Finish'))
+    await finishGameDay(page)
   })
   const { faults, rto } = played.journal
   assertPassed(played.journal)

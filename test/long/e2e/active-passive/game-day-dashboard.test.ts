@@ -7,7 +7,15 @@ import { after, before, test } from 'node:test'
 import { assertPassed } from '../../../rigs/assert-passed.ts'
 import { assertReplays, assertRtoMatchesLog } from '../../../rigs/game-day-browser.ts'
 import { cutPrimaryRegion, playGameDay } from '../../../rigs/play-dashboard.ts'
-import { auditDashboard, button, enter, measuredOutage, newPage, offer } from '../../../rigs/dashboard-page.ts'
+import {
+  auditDashboard,
+  button,
+  enter,
+  finishGameDay,
+  measuredOutage,
+  newPage,
+  offer,
+} from '../../../rigs/dashboard-page.ts'
 import { dashboardUrl } from '../../../rigs/dashboard-url.ts'
 import { cliEntryPoint, firedrill } from '../../../rigs/firedrill.ts'
 import { acquireSharedWorld, releaseSharedWorld, sharedWorldName as world } from '../../../rigs/take-world.ts'
@@ -32,7 +40,7 @@ void test('a game day cuts off the primary region, heals it, fails back, passes 
       .click()
     await offer(page, /^Fail back/).click()
     await button(page, /^Region a primary/).waitFor()
-    await button(page, 'Finish').click()
+    await finishGameDay(page)
   })
   context.diagnostic(await assertRtoMatchesLog(played))
   assertPassed(played.journal)

@@ -8,7 +8,7 @@ import { parse } from 'yaml'
 import { assertPassed } from '../../../../rigs/assert-passed.ts'
 import { assertReplays } from '../../../../rigs/game-day-browser.ts'
 import { playGameDay } from '../../../../rigs/play-dashboard.ts'
-import { button, headline, measuredOutage, newPage, offer } from '../../../../rigs/dashboard-page.ts'
+import { button, finishGameDay, headline, measuredOutage, newPage, offer } from '../../../../rigs/dashboard-page.ts'
 import { firedrill } from '../../../../rigs/firedrill.ts'
 import { testWorldName } from '../../../../rigs/world-name.ts'
 
@@ -43,7 +43,7 @@ void test('a team loses region a, fails over, heals and fails back in the browse
     await button(page, /^Region a primary/).waitFor()
     await button(page, /^Region b standby/).waitFor()
     await headline(page, /^Serving/).waitFor()
-    await button(page, 'Finish').click()
+    await finishGameDay(page)
   })
   assertPassed(played.journal)
   assert.deepEqual(
