@@ -8,7 +8,7 @@ void test('every response has the security and no-store headers, including error
   const host = 'localhost:7'
   const parts = {
     credentials: () => ({ port: 7, token: 'secret' }),
-    poller: { addViewer: () => undefined } as Partial<WorldPoller>,
+    poller: { addViewer: () => undefined, observed: { world: 'w' } } as Partial<WorldPoller>,
     live: { add: (page) => page.end() } as Partial<StateBroadcaster>,
   } as Partial<ServerDependencies> as ServerDependencies
   await using server = await createDashboardServer(parts)

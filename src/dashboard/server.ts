@@ -52,7 +52,10 @@ export async function createDashboardServer(parts: ServerDependencies): Promise<
   const tickets = new Tickets(() => performance.now())
   // Registered before the access check, so that rejected requests also get the security headers.
   await server.register(helmet, defaultHeaders)
-  addAccessCheck(server, () => ({ ...parts.credentials(), takeTicket: (ticket) => tickets.redeem(ticket) }))
+  addAccessCheck(server, parts.poller, () => ({
+    ...parts.credentials(),
+    takeTicket: (ticket) => tickets.redeem(ticket),
+  }))
   addPages(server, parts)
   addReport(server, tickets, parts.poller)
   addActions(server, parts.poller)
@@ -63,14 +66,17 @@ export async function createDashboardServer(parts: ServerDependencies): Promise<
   return server
 }
 
-function addAccessCheck(server: FastifyInstance, policy: () => AccessPolicy): void {
+function addAccessCheck(server: FastifyInstance, poller: WorldPoller, policy: () => AccessPolicy): void {
   server.addHook('onRequest', async (incoming, reply) => {
     // Set on the raw response, because the live stream bypasses Fastify's reply object.
     reply.raw.setHeader('cache-control', 'no-store')
     const access = checkAccess({ method: incoming.method, url: incoming.url, headers: incoming.headers }, policy())
-    if (access.allowed) return
-    const hint = `paste the URL that ${firedrill} status --dashboard prints into the address bar`
-    await reply.code(403).type('text/plain; charset=utf-8').send(`403: ${access.reason}; ${hint}\n`)
+    if (access.allowed) return undefined
+    // The report's tab was reloaded with its used ticket. The page gets a new one, if that tab has the token.
+    if (incoming.url.startsWith(`${reportPath}?ticket=`)) return reply.redirect('/?report')
+    const command = `${firedrill} status --dashboard --world ${poller.observed.world}`
+    const hint = `paste the URL that ${command} prints into the address bar`
+    return reply.code(403).type('text/plain; charset=utf-8').send(`403: ${access.reason}; ${hint}\n`)
   })
 }
 

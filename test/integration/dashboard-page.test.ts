@@ -6,6 +6,7 @@ import type { Browser, Page } from 'playwright-core'
 import { regionLost } from '#test/fixtures/dashboard-states.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 import { auditDashboard, button, desktop, enter, finishGameDay, headline, offer } from '#test/rigs/dashboard-page.ts'
+import { startFakeDashboard } from '#test/rigs/fake-dashboard.ts'
 import { StateBroadcaster } from '#dashboard/live.ts'
 import { renderPage } from '#dashboard/page.ts'
 
@@ -136,4 +137,23 @@ void test('the page works although all its other requests fail, as they do when 
   )
   await other.goto(page.url())
   await other.getByText('Reconnecting').waitFor()
+})
+
+void test('the advice of the 403 page works in the same tab, and the report can be reloaded', async (context) => {
+  const { world, url } = await startFakeDashboard(context)
+  const tab = await browser.newPage()
+  await tab.goto(new URL(url).origin)
+  await tab.getByText(`status --dashboard --world ${world}`).waitFor()
+  await tab.goto(url)
+  const [report] = await Promise.all([tab.waitForEvent('popup'), button(tab, 'Open the report').click()])
+  await headline(report, /^The report/).waitFor()
+  const usedUrl = report.url()
+  await report.reload({ waitUntil: 'commit' })
+  await report.waitForURL(({ href, searchParams }) => searchParams.has('ticket') && href !== usedUrl)
+  await headline(report, /^The report/).waitFor()
+  assert.equal(await report.evaluate('origin'), 'null', 'the report must be in a sandbox')
+
+  const withoutToken = await browser.newPage()
+  await withoutToken.goto(report.url())
+  await withoutToken.getByText('token is missing').waitFor()
 })

@@ -12,7 +12,6 @@ export interface Actions {
   readonly dismissProblem: () => void
   readonly send: (step: Step) => Promise<boolean>
   readonly answer: (id: string, answer: 'confirm' | 'decline') => Promise<boolean>
-  readonly openReport: () => Promise<boolean>
 }
 
 /**
@@ -45,6 +44,5 @@ export function useActions(): Actions {
     dismissProblem: () => setProblem(''),
     send: (step) => attempt(sendStep(step)),
     answer: (id, answer) => attempt(post('/api/approval', { id, approved: answer === 'confirm' })),
-    openReport: () => attempt(post('/api/report-ticket').then((url) => window.open(url, '_blank', 'noreferrer'))),
   }
 }

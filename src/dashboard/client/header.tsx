@@ -21,6 +21,11 @@ function describeProgress({ state: { drill, hasContainers, busyWith }, nowMs }: 
   return drill.steps.length === 0 ? 'Measuring the baseline…' : 'Finishing…'
 }
 
+/** The new tab inherits the session storage, and so the token, with which it gets a ticket for each reload. */
+function openReport(): void {
+  window.open('/?report')
+}
+
 function Finish({ state, actions }: View): ComponentChild {
   const dialog = useRef<HTMLDialogElement>(null)
   async function finish(): Promise<void> {
@@ -50,7 +55,7 @@ function Finish({ state, actions }: View): ComponentChild {
 }
 
 export function Header(view: View): ComponentChild {
-  const { state, isConnected, canAct, actions, headline } = view
+  const { state, isConnected, canAct, headline } = view
   const appUrl = state.drill?.interactive?.appUrl
   return (
     <header class={`card tinted ${headline.tone}`}>
@@ -76,7 +81,7 @@ export function Header(view: View): ComponentChild {
           <span class="soft">{describeProgress(view)}</span>
           {canAct && <Finish {...view} />}
           {isConnected && state.drill?.hasReport && (
-            <button class="primary" onClick={() => void actions.openReport()}>
+            <button class="primary" onClick={openReport}>
               Open the report
             </button>
           )}

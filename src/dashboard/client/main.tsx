@@ -3,6 +3,7 @@ import { type ComponentChild, render } from 'preact'
 import { situationOf } from '../model/situation.ts'
 import type { DashboardState } from '../model/state.ts'
 import { useActions } from './actions.ts'
+import { post } from './api.ts'
 import { connect } from './connection.ts'
 import { Header } from './header.tsx'
 import { Approval, Exercise, Faults, Outages, Panel, Results } from './panels.tsx'
@@ -77,6 +78,17 @@ function refresh(): void {
   render(page, document.getElementById('page')!)
 }
 
+function showState(state: DashboardState): void {
+  latest = state
+  disconnection = null
+  refresh()
+}
+
+function showDisconnection(reason: string): void {
+  disconnection = reason
+  refresh()
+}
+
 /** Ignores the second click of a double click. The first may open or close a menu, and move another button there. */
 function ignoreSecondClick(event: MouseEvent): void {
   if (event.detail > 1) event.stopPropagation()
@@ -85,15 +97,14 @@ function ignoreSecondClick(event: MouseEvent): void {
 addEventListener('click', ignoreSecondClick, { capture: true })
 addEventListener('resize', refresh)
 setInterval(refresh, tickMs)
+// A browser does not load the page again if only the fragment of its URL changes.
+addEventListener('hashchange', () => {
+  if (takeToken()) location.reload()
+})
 takeToken()
-void connect(
-  (state) => {
-    latest = state
-    disconnection = null
-    refresh()
-  },
-  (reason) => {
-    disconnection = reason
-    refresh()
-  },
-)
+if (new URLSearchParams(location.search).has('report'))
+  post('/api/report-ticket').then(
+    (url) => location.replace(url),
+    (error: Error) => showDisconnection(error.message),
+  )
+else void connect(showState, showDisconnection)

@@ -56,7 +56,7 @@ async function assertOpensReport(page: Page): Promise<void> {
   const [report] = await Promise.all([page.context().waitForEvent('page'), button(page, 'Open the report').click()])
   await report.getByText('Nobody was paged').first().waitFor({ state: 'attached' })
   assert.equal(await report.evaluate('origin'), 'null', 'the report must be in a sandbox')
-  assert.equal((await fetch(report.url())).status, 403, 'its URL must be valid only once')
+  assert.equal((await fetch(report.url(), { redirect: 'manual' })).status, 302, 'its URL must be valid only once')
 }
 
 void test('a game day in the browser passes, agrees with the operation log, and replays', async (context) => {
@@ -86,7 +86,7 @@ void test('a game day in the browser passes, agrees with the operation log, and 
 void test('a request without the token, or from another origin, is forbidden', async () => {
   const { origin, hash } = new URL(dashboardUrl(world))
   const authorization = hash.replace('#token=', 'Bearer ')
-  for (const path of ['//', '/api/live', '/api/offers?subject=db', '/report.html', '/report.html?ticket=x'])
+  for (const path of ['//', '/api/live', '/api/offers?subject=db', '/report.html'])
     assert.equal((await fetch(origin + path)).status, 403, path)
   async function sendStep(credentials: Record<string, string>): Promise<number> {
     const headers = { ...credentials, 'content-type': 'application/json' }
