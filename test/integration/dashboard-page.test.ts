@@ -81,6 +81,28 @@ void test('the menu of a service that no request used says that a fault would te
   live.publish(regionLost)
 })
 
+void test('the newest step is in view on a small desktop with two faults, and shows its note as text', async () => {
+  const drill = regionLost.drill!
+  const step = drill.steps[0]!
+  const note = 'Waiting for <b>${HOME}</b>'
+  const queued = { ...step, kind: 'action', title: 'Fail back', state: 'waiting', note, startedMs: null } as const
+  const steps = [...Array.from({ length: 20 }, () => step), queued]
+  await page.setViewportSize({ width: 1280, height: 800 })
+  live.publish({ ...regionLost, drill: { ...drill, steps } })
+  await page.getByText(note).waitFor()
+  const faults = ['first', 'second'].map((id) => ({ ...regionLost.faults[0]!, id, title: `the ${id} fault` }))
+  const outages = [1, 2, 3, 4, 5].map((sinceMs) => ({ ...regionLost.outages[0]!, sinceMs }))
+  live.publish({ ...regionLost, faults, outages, drill: { ...drill, steps } })
+  await button(page, 'Heal: the second fault').waitFor()
+  await page.waitForFunction(`{
+    const note = document.querySelector('#steps li:last-child small')
+    const { left, bottom } = note.getBoundingClientRect()
+    document.elementFromPoint(left + 2, bottom - 2) === note
+  }`)
+  await page.setViewportSize(desktop)
+  live.publish(regionLost)
+})
+
 void test('a note that was not recorded stays in its field', async () => {
   await assertPosts(() => enter(page.getByLabel('Write a note'), 'Paged'), { step: { note: 'Paged' } })
   await page.getByRole('alert').waitFor()

@@ -19,12 +19,19 @@ function timeView(atMs: number | null, { startMs, ok }: Series): ComponentChild 
 export function Steps({ state: { drill, series }, canAct, actions }: View): ComponentChild {
   const list = useRef<HTMLOListElement>(null)
   const steps = drill?.steps ?? []
-  const current = steps.findLastIndex(({ state }) => state !== 'waiting')
+  // The waiting steps of a runbook are its plan, but those of a game day have just been requested.
+  const current = steps.findLastIndex(({ state }) => drill?.interactive !== undefined || state !== 'waiting')
   useEffect(() => {
-    // scrollIntoView would also scroll the page.
-    const item = list.current!.querySelectorAll('li')[current]
-    list.current!.scrollTop = (item?.offsetTop ?? 0) - list.current!.clientHeight / 2
-  }, [current])
+    const log = list.current!
+    // The observer also runs once at first. The log shrinks when the panels above it grow.
+    const observer = new ResizeObserver(() => {
+      // scrollIntoView would also scroll the page.
+      const item = log.querySelectorAll('li')[current]
+      if (item !== undefined) log.scrollTop = item.offsetTop + (item.offsetHeight - log.clientHeight) / 2
+    })
+    observer.observe(log)
+    return () => observer.disconnect()
+  }, [current, steps[current]?.note])
   return (
     <Panel id="steps" title={drill === null || drill.interactive ? 'Steps and notes' : drill.title}>
       <ol ref={list} class="log scrolls" tabIndex={0} aria-label="Steps" aria-live="polite">
