@@ -83,8 +83,7 @@ export class StepExecutor {
   parse(source: StepSource): Entry {
     const { fault, note } = source
     const { world } = this.#run.options
-    // In a runbook, `${` would begin a parameter.
-    if (typeof note === 'string') return this.#transcript.parse({ note: world.redact(note).replaceAll('${', '$ {') })
+    if (typeof note === 'string') return this.#transcript.parse({ note: world.redact(note) })
     if (!isMapping(fault)) return this.#transcript.parse(source)
     const named = { id: newFaultId(fault['kind'], this.#faultIds), ...fault }
     const entry = this.#transcript.parse({ fault: withWaitOut(named, world.topology, this.#members) })

@@ -53,18 +53,26 @@ function loadSettingsOf(runbook: Runbook): object {
   }
 }
 
+/** In a runbook, `${` begins a parameter. A note stays text if its `$` is itself the value of a parameter. */
+function escapeNote(step: StepSource): StepSource {
+  const { note } = step
+  return typeof note === 'string' && note.includes('${') ? { note: note.replaceAll('${', '${dollar}{') } : step
+}
+
 /** Returns a runbook file with these steps and a final hold. */
 export function renderGameDay(running: Runbook, steps: readonly StepSource[]): string {
   const { rate, from } = running.load
   const seconds = Math.max(finalHold.minSeconds, Math.ceil((finalHold.operationsPerArea * from.length) / rate))
   const lastHold = steps.at(-1)?.['hold']
   const endsWithHold = typeof lastHold === 'string' && parseDuration(lastHold) >= 1000 * seconds
-  const method = endsWithHold ? steps : [...steps, { hold: `${seconds}s` }]
+  const escaped = steps.map(escapeNote)
+  const method = endsWithHold ? escaped : [...escaped, { hold: `${seconds}s` }]
   const topology = running.topology.hasManualFailover && activatingBlock('second-region')
   // The holds between the steps include the time that the people took to decide.
   const hasDecided =
     'decision' in running.parameters && methodLeaves(running).some(({ step }) => step.action?.kind === 'failover')
-  const parameters = hasDecided ? { decision: '0s' } : undefined
+  let parameters: Record<string, string> | undefined = hasDecided ? { decision: '0s' } : undefined
+  if (escaped.some((step, index) => step !== steps[index])) parameters = { ...parameters, dollar: '$' }
   return stringify(
     { ...common, topology, parameters, ...loadSettingsOf(running), method },
     { aliasDuplicateObjects: false },

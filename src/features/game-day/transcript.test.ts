@@ -42,3 +42,14 @@ test('the saved runbook is valid, waits for the observed events, and keeps concu
   assert.deepEqual(method.map(kindOf), ['fault', 'wait-for', 'hold', 'fault', 'parallel', 'hold'])
   assert.equal(method[2]?.hold, 30_000)
 })
+
+test('a note stays as it was typed, in the game day and in its replay', async () => {
+  const { transcript } = await begin()
+  const notes = ['${HOME}', 'costs $${price} or ${', '${dollar} ${a${b}}', '<b>$&</b>: #1']
+  for (const note of notes) assert.equal(transcript.add(transcript.parse({ note })).step.note, note)
+  const { method } = parseRunbook('saved.yaml', transcript.render(), { set: [], canApprove: false })
+  assert.deepEqual(
+    method.flatMap(({ note }) => note ?? []),
+    notes,
+  )
+})
