@@ -56,6 +56,11 @@ const cases: readonly (readonly [string, Behavior, string])[] = [
     'slow 8.2, partly-down 9.2, recovering 26, serving 27.6',
   ],
   ['latency above the limit', () => ({ tookMs: 1500 }), 'down 6.4, slow 6.6, recovering 26.2, serving 28'],
+  [
+    'slow writes, which count as failed while they are in flight',
+    (seq, kind) => ({ tookMs: kind === 'write' ? 1050 + 300 * Number(seq % 20 < 8) : 5 }),
+    'slow 6.2, recovering 26, serving 28',
+  ],
   ['latency within the limit', () => ({ tookMs: 300 }), ''],
   ['sporadic errors', (seq) => ({ fails: seq % 50 === 0 }), ''],
 ]

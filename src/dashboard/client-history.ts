@@ -25,14 +25,13 @@ interface Client {
 }
 
 /** Describes a client's latest operations. Only the tracker decides whether there is an outage. */
-function stateOf({ outages, operations, judgedMs, waitingSinceMs }: OutageTracker): ClientsState {
-  const outage = outages.at(-1)
-  if (outage === undefined || outage.hasEnded) {
+function stateOf({ ongoing, operations, judgedMs, waitingSinceMs }: OutageTracker): ClientsState {
+  if (ongoing === undefined) {
     const silentSinceMs = operations.reduce((last, { doneMs }) => Math.max(last, doneMs), waitingSinceMs)
     if (judgedMs - silentSinceMs <= recentMs) return { condition: 'serving', sinceMs: null, detail: '' }
     return { condition: 'slow', sinceMs: waitingSinceMs, detail: 'Requests get no response' }
   }
-  const { fromMs: sinceMs, toMs, error } = outage
+  const { fromMs: sinceMs, toMs, error } = ongoing
   if (Math.min(operations.at(-1)!.intendedMs, waitingSinceMs) - toMs > recentMs)
     return { condition: 'recovering', sinceMs, detail: 'Requests succeed again' }
   const recent = operations.filter(({ intendedMs, doneMs }) => intendedMs >= sinceMs && doneMs > toMs - recentMs)

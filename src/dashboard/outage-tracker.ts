@@ -29,6 +29,11 @@ export interface ClientOutage extends BadPeriod {
 export class OutageTracker {
   /** Oldest first. */
   outages: readonly ClientOutage[] = []
+  /**
+   * The outage that has not ended. It lasts until a good window, even if its hanging operations succeed after all, so
+   * that the period is for now too short to be in `outages`.
+   */
+  ongoing: ClientOutage | undefined
   /** The operations in scheduled order, including those in flight for longer than the latency limit. */
   operations: readonly Observed[] = []
   judgedMs = -Infinity
@@ -62,12 +67,18 @@ export class OutageTracker {
     const history = observeAvailability(this.operations, criteria, criteria.hasEpochs, []).series
     const fromMs = Math.max(this.#fromMs, this.operations[0]!.intendedMs)
     const outages = this.outages.filter((outage) => outage.fromMs < fromMs)
-    for (const period of history.badPeriods(fromMs, nowMs)) {
+    const periods = history.badPeriods(fromMs, nowMs)
+    for (const period of periods) {
       const earlier = period.fromMs <= (outages.at(-1)?.toMs ?? -Infinity) ? outages.pop() : undefined
       if (earlier !== undefined || history.isOutage(period.fromMs, period.toMs))
         outages.push(this.#describe(history, period, earlier))
     }
     this.outages = outages.slice(-maxLiveOutages)
+    const latest = periods.at(-1)
+    if (outages.at(-1)?.hasEnded === false) this.ongoing = outages.at(-1)
+    else if (this.ongoing !== undefined && latest?.hasEnded === false)
+      this.ongoing = this.#describe(history, latest, this.ongoing)
+    else this.ongoing = undefined
     this.#forgetOld(nowMs)
   }
 
