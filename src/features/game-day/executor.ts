@@ -38,6 +38,13 @@ const untilRecovered: Entry = {
 const hasEnded = (fault: FaultRecord): boolean => (fault.endedNs ?? ownRestartNs(fault)) !== null
 export const refusal = (message: string): StepReply => ({ outcome: 'refused', message })
 
+interface QueueListener {
+  /** Called repeatedly while a planned move waits for the standbys, with a condition that is still unmet. */
+  readonly onWait?: (unmet: string) => void
+  /** Called after any waits. */
+  readonly onStart?: () => void
+}
+
 export class StepExecutor {
   readonly #run: ExecutionContext
   readonly #transcript: Transcript
@@ -110,14 +117,16 @@ export class StepExecutor {
     return this.perform({ step: { heal: id }, source: { heal: id } }).finally(() => this.#healing.delete(id))
   }
 
-  /** Injects a fault, or sends a command. @param onStart called after any waits */
-  async disturb(requested: Entry, onStart?: () => void): Promise<StepReply> {
+  /** Injects a fault, or sends a command. */
+  async disturb(requested: Entry, { onWait, onStart }: QueueListener = {}): Promise<StepReply> {
     const { fault, action } = requested.step
     if (fault !== undefined) await this.#healSpentFaults()
     // The stack refuses a planned move to a region that has just returned.
     const isPlannedMove = action !== undefined && action.kind !== 'failover' && action.force !== true
     const hasResynced =
-      isPlannedMove && this.#active.length === 0 && (await this.waitFor('resynced')).outcome === 'done'
+      isPlannedMove &&
+      this.#active.length === 0 &&
+      (await this.waitFor('resynced', undefined, onWait)).outcome === 'done'
     if (this.#finishing.aborted) return refusal('the game day is finishing')
     // Other steps may have run since this one was accepted.
     const entry = this.#transcript.parse(requested.source!)
@@ -159,11 +168,15 @@ export class StepExecutor {
    * Waits for an event. This only observes, so it is no step of the runbook, and its failure does not affect the
    * verdict.
    */
-  async waitFor(event: AwaitedEvent, withinMs?: number): Promise<StepReply> {
+  async waitFor(event: AwaitedEvent, withinMs?: number, onWait?: QueueListener['onWait']): Promise<StepReply> {
     const { steps, options } = this.#run
     const limitMs = withinMs ?? waitLimitMs(options.world.topology, event, 0)
     const check = steps.checkFor(event)
-    const poll = () => check().catch((error: unknown) => [messageOf(error)])
+    async function poll(): Promise<readonly string[]> {
+      const conditions = await check().catch((error: unknown) => [messageOf(error)])
+      if (conditions[0] !== undefined) onWait?.(conditions[0])
+      return conditions
+    }
     const unmet = await options.progress
       .step(`Wait for ${event}`, (note) => waitUntil(poll, limitMs, this.#finishing, note))
       .catch(() => ['the game day is finishing'])

@@ -242,8 +242,15 @@ export class GameDay implements StepProvider {
     }
     this.#queued.add(request)
     if (fault !== undefined) this.#injected.set(fault.id, request)
-    const hide = this.#drill!.run.live.showQueued(entry.step)
-    const result = this.#enqueue(() => executor.disturb(entry, hide)).finally(() => {
+    const { live, options } = this.#drill!.run
+    let hide = live.showQueued(entry.step)
+    const onWait = (unmet: string): void => {
+      // The unmet condition could reveal a hidden fault.
+      const reason = this.#options.blind ? '' : `: ${options.world.redact(unmet)}`
+      hide()
+      hide = live.showQueued({ ...entry.step, notes: `Waiting for the standbys to catch up${reason}` })
+    }
+    const result = this.#enqueue(() => executor.disturb(entry, { onWait, onStart: () => hide() })).finally(() => {
       hide()
       this.#queued.delete(request)
     })
