@@ -35,7 +35,7 @@ export function composeState(observed: WorldObservations, wallMs: number): Dashb
     clients: { ...headline, sinceMs: headline.sinceMs === null ? null : toWall(headline.sinceMs) },
     stack: stack?.headline ?? null,
     warnings: warningsOf(observed),
-    series: { ...series, startMs: toWall(series.startMs) },
+    series: { ...series, loadStartMs: toWall(series.loadStartMs), startMs: toWall(series.startMs) },
     regions: regionsOf(observed, links),
     services: [...clientsOf(observed, nowMs), ...services],
     links,

@@ -72,7 +72,8 @@ export class LoadSeries {
 
   #pointsUntil(endMs: number): Series {
     const stepMs = this.#stepMs
-    if (this.#buckets.size === 0) return { startMs: 0, stepMs, ok: [], failed: [], p50Ms: [], p99Ms: [] }
+    if (this.#buckets.size === 0)
+      return { loadStartMs: 0, startMs: 0, stepMs, ok: [], failed: [], p50Ms: [], p99Ms: [] }
     const first = Math.ceil(this.#firstMs / stepMs)
     const buckets = Array.from({ length: Math.ceil(endMs / stepMs) - first }, (_, index) => this.#bucket(first + index))
     const rateOf = (count: number, index: number): number => {
@@ -80,6 +81,7 @@ export class LoadSeries {
       return Number(((count * secondMs) / elapsedMs).toPrecision(3))
     }
     return {
+      loadStartMs: this.#firstMs,
       startMs: first * stepMs,
       stepMs,
       ok: buckets.map(({ ok }, index) => rateOf(ok, index)),

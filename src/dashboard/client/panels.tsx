@@ -124,7 +124,7 @@ export function Outages({ state: { outages, series } }: View): ComponentChild {
                 {isEstimate && 'about '}
                 {formatMs(durationMs)}
               </strong>{' '}
-              <span class="soft">began {formatElapsed(sinceMs - series.startMs)} into the load</span>
+              <span class="soft">began {formatElapsed(sinceMs - series.loadStartMs)} into the load</span>
             </p>
             <b>{cause}</b>
             {diagnosis.map((sentence) => (

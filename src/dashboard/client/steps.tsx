@@ -1,4 +1,4 @@
-// The drill's steps and notes, and the stack's events. Times are those of the plots' axis.
+// The drill's steps and notes, and the stack's events. Times count from the start of the load.
 import type { ComponentChild } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { formatElapsed } from '#report/html/ui/plot.tsx'
@@ -10,10 +10,10 @@ import type { View } from './view.ts'
 
 const stateLabels = { waiting: '', running: 'running…', done: '', failed: 'failed', skipped: 'skipped' }
 
-function timeView(atMs: number | null, { startMs, ok }: Series): ComponentChild {
+function timeView(atMs: number | null, { loadStartMs, ok }: Series): ComponentChild {
   if (atMs === null) return <time />
-  const isPlotted = ok.length > 0 && atMs >= startMs
-  return <time>{isPlotted ? formatElapsed(atMs - startMs) : formatClock(atMs)}</time>
+  const isPlotted = ok.length > 0 && atMs >= loadStartMs
+  return <time>{isPlotted ? formatElapsed(atMs - loadStartMs) : formatClock(atMs)}</time>
 }
 
 export function Steps({ state: { drill, series }, canAct, actions }: View): ComponentChild {

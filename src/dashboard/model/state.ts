@@ -19,6 +19,8 @@ export interface ClientsState {
  * at `startMs + N * stepMs`.
  */
 export interface Series {
+  /** The origin of the times of steps and outages. Unlike `startMs`, it does not move when `stepMs` grows. */
+  readonly loadStartMs: number
   readonly startMs: number
   readonly stepMs: number
   /** Requests per second of all clients, by the time at which they ended. */
