@@ -74,11 +74,18 @@ function explanationsOf(journal: Journal): readonly DiagnosisSummary[] {
  * Lists the notes in full, because the chart has no room for long ones. It omits the notes that are already shown in
  * the section that reveals a blind game day's hidden fault.
  */
-function notesView({ exercise }: Journal, { marks }: TimelineData): ComponentChild {
+function notesView(journal: Journal, { marks }: TimelineData): ComponentChild {
+  const { exercise, loadNs } = journal
   const notes = marks.filter(
     ({ kind, text }) => kind === 'note' && !exercise?.timeline.some((moment) => moment.text === text),
   )
-  const facts = notes.map(({ range, text }) => ({ label: `${range[0].toFixed(1)} s`, text }))
+  const facts = notes.map(({ range: [seconds], text }) => {
+    const onChart = `${seconds.toFixed(1)} s on the chart`
+    if (loadNs === null) return { label: onChart, text }
+    // The dashboard counts from the start of the load.
+    const elapsed = formatElapsed(1000 * (seconds - clockOf(journal).secondsOf(loadNs.from)))
+    return { label: `${elapsed} into the load, ${onChart}`, text }
+  })
   return sectionCard({ id: 'notes', title: 'Notes', facts })
 }
 
