@@ -23,6 +23,7 @@ import { waitForWorld } from '#world/ready.ts'
 import type { RecreatedContainer } from '#schema/topology/service.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { healCommandFaults } from './fault-heal-commands.ts'
+import { fenceFormerPrimary } from './fault-heal-fence.ts'
 import { isForInteractiveDrill, sendStep, stepJsonOption, type StepOptions } from '../send-step.ts'
 import { ensureWatchdog } from '../watchdog/watchdog.ts'
 import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
@@ -92,6 +93,7 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
   const woken = hasWan ? wokenFirst : await ensureWanRunning(engine, options.world)
   if (!lock.isHeld) await lock.attach()
   await using world = await openWorldOn(docker, options.world)
+  await protectNewPrimary(world)
   const { healed, left } = await healWorld(world)
   for (const line of healed) printEntry(`healed: ${line}`)
   // Check readiness even if nothing needed healing, because an earlier heal may have been interrupted. If a container
@@ -103,6 +105,11 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
   if (woken === null && remade.length + reconnected.length + healed.length + left.length + problems.length === 0)
     printEntry(`world ${world.name} has no active faults or load`)
   if (left.length + problems.length > 0) process.exitCode = environmentExitCode
+}
+
+async function protectNewPrimary(world: DockerWorld): Promise<void> {
+  const notice = await fenceFormerPrimary(world)
+  if (notice !== null) printNotice(notice)
 }
 
 async function healAsSteps(fault: string | undefined, options: StepOptions): Promise<void> {
@@ -162,6 +169,7 @@ async function healOne(
     await world.wan.deleteLedgerEntry(entry.id)
     return printEntry(`marked as healed: ${entry.kind} of ${entry.target}`)
   }
+  await protectNewPrimary(world)
   printEntry(`healed: ${entry.kind} of ${entry.target}: ${await healFault(world, entry)}`)
   const traffic = newestOverrides(await readAgents(world))
   if (traffic.version !== '0') for (const line of (await convergeOverrides(world, traffic)).left) printNotice(line)

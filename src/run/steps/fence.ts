@@ -1,6 +1,7 @@
 // Executes `fence`, which stops a region from outside, as a cloud's control plane does.
 import { includesTarget, type Service } from '#schema/topology/service.ts'
 import type { Region } from '#schema/topology/sites.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { retryUntilSuccess } from '#util/wait.ts'
 import { keepStopped } from '#world/fence.ts'
 import { listServices } from '#world/registry.ts'
@@ -13,6 +14,13 @@ const killByCgroup = 'kill -KILL $(grep -lsF -- "$1" /proc/[0-9]*/cgroup | cut -
 
 const isStore = ({ role, product }: Service): boolean => role === 'replica' || product !== undefined
 
+/** The services that a fence stops. The testbed's own containers keep running. */
+export function listFenceTargets(topology: Topology, region: Region): readonly Service[] {
+  return listServices(topology).filter(
+    ({ site, kind, image }) => site === region && kind === 'stack' && image === undefined,
+  )
+}
+
 /**
  * Freezes the region's services, so that they accept no write. That is much quicker than a kill.
  * @returns a function that kills them, which the caller may delay until the failover is over
@@ -22,9 +30,7 @@ export async function fenceRegion(
   region: Region,
   signal: AbortSignal,
 ): Promise<() => Promise<void>> {
-  const services = listServices(world.topology).filter(
-    ({ site, kind, image }) => site === region && kind === 'stack' && image === undefined,
-  )
+  const services = listFenceTargets(world.topology, region)
   await keepStopped(world, services)
   const freeze = async (): Promise<void> =>
     world.pause(
