@@ -57,10 +57,15 @@ export async function isWrongPort(
 }
 
 /** Sends a GET request from a load client, up to `count` times in a row. */
-export function visit(world: ComposeWorld, { url, headers }: PageRequest, count = 1): Promise<VisitReply> {
+export function visit(
+  world: ComposeWorld,
+  { url, headers }: PageRequest,
+  count = 1,
+  from = world.topology.home,
+): Promise<VisitReply> {
   const body = { url, headers, count }
   const call = { method: 'POST', path: '/visit', body, reply: visitReply, timeoutMs: 30_000 } as const
-  return world.gateway.control(`client.${world.topology.home}`, call)
+  return world.gateway.control(`client.${from}`, call)
 }
 
 export const visitHomePage = (world: ComposeWorld, origin: string) => visit(world, { url: `${origin}/`, headers: {} })

@@ -16,6 +16,7 @@ export const feature: Feature = {
       examples: ['plan', 'plan --set second-region.pattern=backup'],
       load: async () => (await import('./failover/command.ts')).registerPlan,
     },
+    { name: 'region', group: 'inject', load: async () => (await import('./operator/command.ts')).registerRegion },
   ],
   stacks: [stackWithRegions],
   results: regionResults,

@@ -65,7 +65,8 @@ void test("a team's plan begins with its alert, counts each write without a row 
   assert.match(await app.firedrill(0, 'report', '--verbose'), /Time spent: [\d.]+ s\n.* s {2}Request a failback\n/s)
   const page = app.read('drills/latest/recovery-plan.md')
   assert.match(page, /AppDown.*Run our promotion\n\n```sh\ndocker exec .*psql -h localhost -U notes -c /s)
-  assert.equal(page.match(/\*\*Time:\*\* \d/g)?.length, page.match(/^### /gm)!.length, page)
+  const failover = page.split('## Fail back')[0]!
+  assert.equal(failover.match(/\*\*Time:\*\* \d/g)?.length, failover.match(/^### /gm)!.length, page)
   assert.doesNotMatch(page, /not-a-real/)
   assert.ok(journal.rpo['database']!.copyAgeMs! > 0)
   assert.match(resultOf(journal, 'rpo').target!, /^at most 7\.00 s/, 'the interval of the copies, and 5 s')

@@ -7,12 +7,13 @@ import type { ExecSpec, HttpSpec } from '#schema/runbook/custom-steps.ts'
 import type { SingleStep } from '#schema/runbook/runbook.ts'
 import { failoverLeaves } from '#schema/runbook/runbook-steps.ts'
 import { titleOf } from '#schema/runbook/titles.ts'
-import { regionA } from '../topology.ts'
-import { formatList } from '#schema/values.ts'
+import { regionA, regionB, twinOf } from '../topology.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import type { ComposeTopology } from '#compose/topology.ts'
-import { homeNameOf } from '../generation/generate.ts'
+import { copierOf, homeNameOf, leadsTo, writerOf } from '../generation/generate.ts'
 import { regionEvidenceOf } from '../evidence.ts'
+import { describeServingCheck, savedDumpOf, savedFilesOf } from './failback-instructions.ts'
+import { checkCommand, formatCheck, startWithin, withPrefix } from './shell.ts'
 
 type Input = AnalysisInput<ComposeTopology>
 type Details = Omit<Instruction, 'at' | 'title'>
@@ -28,17 +29,6 @@ function inContainer(input: Input, service: string, command: ExecSpec['command']
   return withPrefix(`docker exec ${containersOf(input, [service])}`, command)
 }
 
-/** A script gets no standard input in a drill, so it is read completely before it runs. */
-function withPrefix(prefix: string, command: ExecSpec['command']): string {
-  if (typeof command !== 'string') return `${prefix} ${command.map(shellQuote).join(' ')}`
-  const script = command.trimEnd()
-  // A line END would end the here-document, and the rest of the script would run on the host.
-  const fitsHereDocument = script.includes('\n') && !/^END/m.test(script)
-  return fitsHereDocument
-    ? `${prefix} sh -c "$(cat <<'END'\n${script}\nEND\n)"`
-    : `${prefix} sh -c ${shellQuote(script)}`
-}
-
 /** Whether a step of the team's own restore runs before its container has started. */
 function needsCopy({ record: { runbook } }: Input, exec: ExecSpec): boolean {
   const { failover = [], backup } = runbook
@@ -46,9 +36,37 @@ function needsCopy({ record: { runbook } }: Input, exec: ExecSpec): boolean {
   return backup !== undefined && later.some(({ start }) => start?.services.includes(exec.in!))
 }
 
+/** Whether no later script of the plan can act on the same container. */
+function isLastScript({ record: { runbook } }: Input, exec: ExecSpec): boolean {
+  const scripts = failoverLeaves(runbook).flatMap(({ step }) => step.exec ?? [])
+  return scripts.findLast((script) => script.in === undefined || script.in === exec.in) === exec
+}
+
+/** The check of what the plan must achieve in a store, a copier or a proxy, whichever script the team uses for it. */
+function describeEffect(input: Input, exec: ExecSpec): string | undefined {
+  const { pattern, replicated, copies } = input.topology.secondRegion!
+  const service = exec.in?.split('.')[0]
+  if (service === undefined || !isLastScript(input, exec)) return undefined
+  // A server accepts writes before a dump is loaded too, so only the script can confirm a restore.
+  if (pattern !== 'backup' && replicated.map(twinOf).includes(service))
+    return formatCheck(`${service} accepts writes.`, checkCommand(input.record.world, 'promoted', [service]))
+  if (copies.some((copy) => twinOf(copierOf(copy.service)) === service))
+    return formatCheck(
+      `No more files arrive from region ${regionA}.`,
+      `${inContainer(input, service, ['firedrill-copy', 'status'])} | grep stopped`,
+    )
+  const store = replicated.find((name) => writerOf(name) === service)
+  if (store === undefined) return undefined
+  return formatCheck(
+    `The proxy leads to ${twinOf(store)}.`,
+    `${inContainer(input, service, [...leadsTo(twinOf(store))])} && echo moved`,
+  )
+}
+
 function describeExec(input: Input, exec: ExecSpec): Details {
   const { in: service, command, expect } = exec
-  const check = `It exits with ${expect['exit-code']}${expect.output === undefined ? '' : `, and prints "${expect.output}"`}.`
+  const exit = `It exits with ${expect['exit-code']}${expect.output === undefined ? '' : `, and prints "${expect.output}"`}.`
+  const check = describeEffect(input, exec) ?? exit
   if (service === undefined)
     return {
       command: [command]
@@ -92,8 +110,16 @@ function describeWait({ event, http, prometheus }: NonNullable<SingleStep['wait-
   return { check: `At ${url}, \`${query ?? metric}\` has a value ${bounds.join(' or ')}.` }
 }
 
+function describeDrainCheck(input: Input, step: SingleStep): string {
+  const { world, runbook } = input.record
+  const check = describeServingCheck(world, input.topology, step.drain === regionB ? regionA : regionB)
+  const changes = failoverLeaves(runbook).filter(({ step: { start, exec, drain } }) => start ?? exec ?? drain)
+  return changes.at(-1)?.step === step ? check : `Run this check after the last step, which the app may need. ${check}`
+}
+
 function describeStep(input: Input, step: SingleStep): Details {
   const { exec, http, start, fence, drain, manual, 'wait-for': awaited } = step
+  const { world } = input.record
   if (exec !== undefined) return describeExec(input, exec)
   if (http !== undefined) return describeRequest(http)
   if (awaited !== undefined) return describeWait(awaited)
@@ -104,48 +130,56 @@ function describeStep(input: Input, step: SingleStep): Details {
     )
     return {
       command: lines.join('\n'),
-      check: `\`docker ps\` keeps listing ${formatList(start.services.filter((name) => !jobs.includes(name)))}, and any health checks pass.`,
+      check: formatCheck(
+        'Each job has succeeded, each service passes its health check, and the stores and the app answer.',
+        checkCommand(
+          world,
+          'started',
+          start.services.map((name) => name.split('.')[0]!),
+          startWithin,
+        ),
+      ),
       inProduction: 'Start or scale up the services with your deployment tool.',
     }
   }
-  if (fence !== undefined) {
-    const services = input.topology.instances.filter(({ site }) => site === fence).map(({ service }) => service)
+  if (fence !== undefined)
     return {
-      command: `docker stop ${containersOf(input, services)}`,
-      check: '`docker ps` lists none of these containers.',
+      command: `firedrill region fence ${fence} --world ${world}`,
+      check: formatCheck(
+        `No service of region ${fence} runs, and none starts when the outage ends.`,
+        checkCommand(world, 'fenced', [fence]),
+      ),
       inProduction: "Stop the machines through your provider's console, and disable whatever would restart them.",
     }
-  }
   if (drain !== undefined)
     return {
-      command: `firedrill fault drain ${drain} --world ${input.record.world}`,
-      check: "A write through the app's public address succeeds.",
+      command: `firedrill fault drain ${drain} --world ${world}`,
+      check: describeDrainCheck(input, step),
       inProduction: 'Change your DNS records or load balancer, and allow for the TTL.',
     }
   return { text: step.name === undefined ? undefined : manual }
 }
 
-/** The commands that save the data of region a, after its return. */
+/** The commands that save the data of the fenced region a. A dump is copied only if it is complete. */
 function writeSalvage(input: Input): string {
-  const { instances, secondRegion } = input.topology
-  const { logins, copies } = secondRegion!
-  const others = instances.filter(({ site, service }) => site === regionA && !(service in logins))
+  const { logins, copies } = input.topology.secondRegion!
   const dumps = Object.entries(logins).flatMap(([store, login]) => {
-    const file = `/tmp/${store}-${regionA}.dump`
+    const file = `/tmp/${savedDumpOf(store)}`
     const script = databaseOf(login.scheme).replication!.salvage({ ...login, host: homeNameOf(store) }, file)
     const container = containersOf(input, [store])
-    return [
-      `docker start ${container} && sleep 10`,
+    const commands = [
+      `docker start ${container}`,
+      checkCommand(input.record.world, 'started', [store], startWithin),
       inContainer(input, store, script),
       `docker cp ${container}:${file} .`,
     ]
+    return [commands.join(' &&\n'), `docker stop ${container}`]
   })
   const files = copies.map(({ service, path }, index) => {
     const source = `${containersOf(input, [service])}:${shellQuote(path)}`
-    return `docker cp ${source} ${service}-${regionA}-files-${index + 1}`
+    return `docker cp ${source} ${savedFilesOf(service, index)}`
   })
-  const names = others.map(({ service }) => service)
-  return [`docker stop ${containersOf(input, names)}`, ...dumps, ...files].join('\n')
+  return [...dumps, ...files].join('\n')
 }
 
 export function writeInstructions(input: Input): RegionResults['instructions'] {

@@ -4,6 +4,8 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import type { AnalysisInput } from '#judge/measure/analysis.ts'
+import { databaseOf } from '#databases/registry.ts'
+import { homeNameOf } from '../generation/generate.ts'
 import { redactStep } from '#evidence/redaction.ts'
 import { renderRecoveryPlan } from './page.ts'
 import type { Journal } from '#schema/journal/journal.ts'
@@ -14,6 +16,7 @@ import { redactor } from '#util/secrets.ts'
 
 const login = { scheme: 'postgres', user: 'notes', port: 5432, database: 'notes', hasPassword: true }
 const topology = {
+  entryPoints: { hosts: { a: 'app', b: 'app-b' }, port: 8080 },
   secondRegion: { replicated: ['db'], copies: [], logins: { db: login } },
   instances: [
     { service: 'db', site: 'a' },
@@ -39,6 +42,7 @@ function render(steps: readonly object[], failed?: string): string {
     failed: index === 1 ? failed : undefined,
   }))
   return renderRecoveryPlan({
+    world: 'shop',
     title: 'Lose region a',
     startedAt: '2026-03-01T10:00:00Z',
     verdict: failed === undefined ? 'pass' : 'fail',
@@ -54,8 +58,34 @@ void test('each step has its command, its check and its time', () => {
   const page = render([promote])
   assert.match(page, /rehearsed on 2026-03-01.* down for 9\.00 s/)
   const lines = ['### 1. Promote', '', '```sh', "docker exec shop-db-b-1 sh -c 'pg_ctl promote'", '```', '']
-  lines.push('- **Check:** It exits with 0, and prints "promoted".', '- **Time:** 1.50 s.')
+  lines.push('**Check:** db-b accepts writes.', '', '```sh', 'firedrill region check promoted db-b --world shop', '```')
+  lines.push('', '- **Time:** 1.50 s.')
   assert.ok(page.includes(lines.join('\n')), page)
+})
+
+void test('a script before the last one in a store is checked only by its result', () =>
+  assert.match(
+    render([promote, promote]),
+    /### 1.*\*\*Check:\*\* It exits with 0, and prints "promoted".*### 2.*check promoted db-b/s,
+  ))
+
+void test('each step of the failover and the failback has a command, and a command that checks it', () => {
+  const page = render([{ fence: 'a' }, promote, { start: { services: ['app-b'] } }, { drain: 'a' }])
+  const steps = page.split(/^### /m).slice(1)
+  assert.equal(steps.length, 13)
+  for (const step of steps) assert.match(step, /^```sh\n.*^\*\*Check:\*\* .*^```sh\n/ms)
+  assert.match(steps[3]!, /`http:\/\/app:8080`/)
+})
+
+void test('the check of a drain is deferred if the plan starts the app after it', () => {
+  const start = { start: { services: ['app-b'] } }
+  assert.match(render([{ drain: 'a' }, start]), /Run this check after the last step/)
+  assert.doesNotMatch(render([start, { drain: 'a' }]), /Run this check after the last step/)
+})
+
+void test("the failback promotes with the operator's script", () => {
+  const { script } = databaseOf(login.scheme).replication!.promotion({ ...login, host: homeNameOf('db') })
+  assert.ok(render([{ drain: 'a' }]).includes(script))
 })
 
 void test('the page warns of a failed step, and has no time for those after it', () =>

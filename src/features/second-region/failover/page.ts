@@ -1,10 +1,13 @@
 // Renders the page that a person on call follows to fail over and back.
 import type { Journal } from '#schema/journal/journal.ts'
-import type { Instruction, PlanStep } from '../results.ts'
+import type { PlanStep } from '../results.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import { regionA, regionB } from '../topology.ts'
-import { formatList, formatMs } from '#schema/values.ts'
+import { formatMs } from '#schema/values.ts'
 import { escapeAroundCode, escapeLineStart, escapeParagraph } from '#report/ci/markdown.ts'
+import type { ComposeTopology } from '#compose/topology.ts'
+import { writeFailback } from './failback-instructions.ts'
+import type { PageStep } from './shell.ts'
 
 const item = (label: string, text: string | undefined): readonly string[] =>
   text === undefined ? [] : [`- **${label}:** ${escapeAroundCode(text)}`]
@@ -47,18 +50,23 @@ function describeTime(taken: PlanStep | undefined): string {
   return taken.kind === 'assumed' ? `${time} were assumed.` : `${time}.`
 }
 
-function stepLines(instruction: Instruction, number: number, taken: PlanStep | undefined): readonly string[] {
+function checkLines(check: string | undefined): readonly string[] {
+  const [first, ...rest] = noteLines(check)
+  return first === undefined ? [] : [`**Check:** ${first}`, ...rest]
+}
+
+function stepLines(instruction: PageStep, number: number, time?: string): readonly string[] {
   const { title, text, command, check, inProduction } = instruction
   return [
     `### ${number}. ${escapeParagraph(title)}`,
     '',
     ...noteLines(text),
     ...codeBlock(command),
+    ...checkLines(check),
     ...item('Redacted', [text, command].some((part) => part?.includes('***')) ? redactionRemark : undefined),
-    ...item('Check', check),
     ...item('In production', inProduction),
-    ...item('Time', describeTime(taken)),
-    '',
+    ...item('Time', time),
+    ...(inProduction === undefined && time === undefined ? [] : ['']),
   ]
 }
 
@@ -87,37 +95,17 @@ function stateLines({ state, topology }: Journal): readonly string[] {
   return ['## State', '', ...grid.map((row) => `| ${row.join(' | ')} |`), '', ...legend, ...copies]
 }
 
-function failbackLines({ regions, topology }: Journal): readonly string[] {
-  const { replicated, copies } = topology.secondRegion!
-  const stores = formatList(replicated)
-  const hasStores = replicated.length > 0
-  const saved = formatList([...replicated, ...(copies.length === 0 && hasStores ? [] : ['the files'])])
-  const rebuild = hasStores
-    ? `Make ${stores} a replica of region ${regionB}${copies.length === 0 ? '' : ', and copy the files back'}.`
-    : 'Copy the files back.'
-  const promotion = hasStores ? `Stop ${stores} in region ${regionB}, promote the replica, start` : 'Start'
-  const stale = regions!.instructions!.staleStores
-  const caches =
-    stale.length === 0
-      ? `No store of region ${regionA} keeps older data. Empty any cache in front of the app, such as a CDN.`
-      : `${formatList(stale)} may still have data from before the outage. Empty each that is a cache, or it serves old values. Inspect a queue before you empty it, because its jobs may belong to lost writes.`
+function failbackLines({ regions, topology, world }: Journal): readonly string[] {
+  const steps = writeFailback({ world, topology: topology as ComposeTopology, instructions: regions!.instructions! })
   const { interruptedMs } = regions!.moves.findLast(({ command }) => command === 'failback') ?? {}
   return [
     `## Fail back to region ${regionA}`,
     '',
-    `Production must do these steps in its own way. ${interruptedMs ? `In the rehearsal, they interrupted the users for ${formatMs(interruptedMs)}.` : 'They were not rehearsed.'}`,
+    interruptedMs
+      ? `In the rehearsal, the failback interrupted the users for ${formatMs(interruptedMs)}.`
+      : 'The failback was not rehearsed.',
     '',
-    `**1. Save the lost writes.** The last writes before the outage exist only in region ${regionA}, and step 2 destroys them. Once that region is back, keep the app stopped there, and save ${saved}. Compare the result with region ${regionB} to find them. In a rehearsal, first end the outage with \`firedrill fault heal ID\`; \`firedrill status\` shows the ID.`,
-    '',
-    ...codeBlock(regions!.instructions!.salvage),
-    `**2. Rebuild region ${regionA}.** ${rebuild}`,
-    '',
-    `**3. Empty the caches.** ${caches}`,
-    '',
-    `**4. Switch over.** Stop the app in region ${regionB}, and wait until region ${regionA} has every write. ${promotion} the app, and move the users.`,
-    '',
-    `**5. Rebuild the standby** in region ${regionB}.`,
-    '',
+    ...steps.flatMap((step, index) => stepLines(step, index + 1)),
   ]
 }
 
@@ -127,11 +115,7 @@ export function renderRecoveryPlan(journal: Journal): string | undefined {
   const failover = moves.findLast(({ command }) => command === 'failover')
   if (instructions === undefined || failover === undefined) return undefined
   const steps = instructions.steps.flatMap((instruction, index) =>
-    stepLines(
-      instruction,
-      index + 1,
-      failover.steps.find(({ at }) => at === instruction.at),
-    ),
+    stepLines(instruction, index + 1, describeTime(failover.steps.find(({ at }) => at === instruction.at))),
   )
   return [
     `# Recovery plan for the loss of region ${regionA}`,
@@ -141,7 +125,7 @@ export function renderRecoveryPlan(journal: Journal): string | undefined {
     ...stateLines(journal),
     `## Fail over to region ${regionB}`,
     '',
-    "The commands name the rehearsal's containers. Replace those names with the ones in production.",
+    "The commands act on the rehearsal's world and containers. Adapt them to production. Continue only after a step's check has passed; the command of a check fails until then.",
     '',
     ...steps,
     ...failbackLines(journal),

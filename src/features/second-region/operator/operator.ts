@@ -23,15 +23,20 @@ import { copierOf, dumpFolder, pointWriterAt, writerOf } from '../generation/gen
 import { listPlaces } from '../backup/places.ts'
 import { writeDumpSteps } from '../backup/default-steps.ts'
 import { FileCopies } from './copies.ts'
+import { appsIn, namesOf, otherRegion, servesBothRegions } from './instances.ts'
 import { instanceIn, ReplicatedStore } from './replicas.ts'
 import { readStandbyFailure } from '../standby/observer.ts'
-import { readPrimaryRegion, readServingRegions, readStandbyState, writeStandbyState } from './state.ts'
+import {
+  findOutages,
+  readPrimaryRegion,
+  readServingRegions,
+  readStandbyState,
+  writeCaughtUpRegion,
+  writeStandbyState,
+} from './state.ts'
 
 /** The time for workers to finish their jobs before a planned move, with and without a way to count them. */
 const drainMs = { counted: 30_000, uncounted: 2000 }
-
-const otherRegion = (region: Region): Region => (region === regionA ? regionB : regionA)
-const namesOf = (instances: readonly Instance[]): string[] => instances.map(({ service }) => service)
 
 export class RegionOperator {
   readonly #world: ComposeWorld
@@ -62,13 +67,13 @@ export class RegionOperator {
     const state = await readStandbyState(this.#world)
     if (state.hasStandby || (await readPrimaryRegion(this.#world)) !== regionA) return state.standbyFailure
     try {
-      await this.#makeStandby(appStarted)
+      await this.makeStandby(appStarted)
       return undefined
     } catch (error) {
       if (!(error instanceof StartFailed)) throw error
       const standbyFailure = await readStandbyFailure(this.#world, error.instance, error.message)
       await writeStandbyState(this.#world, { hasStandby: true, standbyFailure })
-      await this.#stop([...this.#appsIn(regionB), ...this.#jobsIn(regionB)], 0)
+      await this.#stop([...appsIn(this.#world.topology, regionB), ...this.#jobsIn(regionB)], 0)
       return standbyFailure
     }
   }
@@ -78,13 +83,13 @@ export class RegionOperator {
     const from = await readPrimaryRegion(this.#world)
     const to = stated ?? regionA
     if (to === from) throw new EnvironmentError(`region ${to} is already the primary`)
-    const [fault] = await this.#findOutages()
+    const [fault] = await findOutages(this.#world)
     if (fault !== undefined) throw new EnvironmentError(`a ${kind} needs both regions. Heal the fault ${fault} first`)
     await this.#listener.onSend?.(dataSetName, to)
     await this.#switchOver(from, to)
     // Unless it runs the app, a standby serves only the next move. The next drill builds it if it is missing.
     const isStandbyUnused = isLastMove === true && !this.#hasStandbyApps
-    if (to === regionA && !isStandbyUnused) await this.#makeStandby()
+    if (to === regionA && !isStandbyUnused) await this.makeStandby()
     this.#listener.report(`region ${to} is the primary`)
   }
 
@@ -92,38 +97,48 @@ export class RegionOperator {
     return this.#plan.pattern === 'active-passive' || this.#plan.pattern === 'one-writer'
   }
 
-  async #findOutages(): Promise<readonly string[]> {
-    return (await this.#world.wan.linkChanges()).filter(({ set }) => set.up === false).map(({ id }) => id)
-  }
-
   async #switchOver(from: Region, to: Region): Promise<void> {
-    const [{ hasStandby }, serving] = await Promise.all([
-      readStandbyState(this.#world),
-      readServingRegions(this.#world),
-    ])
+    const { hasStandby } = await readStandbyState(this.#world)
     const hasReplicas = hasStandby && from === regionA && this.#plan.pattern !== 'backup'
-    if (!hasReplicas) {
-      await this.#stop(this.#instancesIn(to).filter((instance) => !this.#servesBothRegions(instance)))
-      await this.#createReplicas(from, to)
-    }
-    await this.#step('drain', `Stop the app in region ${formatList(serving)}`, () => this.#stopApps(serving))
+    if (!hasReplicas) await this.rebuild(from, to)
+    await this.stopApp()
     await this.#compareData(to, 'stopped', `Take a manifest of region ${from}`)
-    await this.#step('catch-up', `Wait until region ${to} has every write and file`, () =>
-      settleAllOrThrow([
-        ...this.#stores.map((store) => store.catchUp(from, to)),
-        this.#copies.copy(from, to, 'finish'),
-      ]),
-    )
+    await this.catchUp(from, to)
     await this.#compareData(to, 'current', `Check that the data of region ${from} stands still`)
     await writeStandbyState(this.#world, { hasStandby: false })
     if (this.#stores.length > 0) {
-      await this.#step('fence', `Stop ${formatList(namesOf(this.#storesIn(from)))}`, () =>
-        this.#stop(this.#storesIn(from)),
-      )
+      await this.stopStores(from)
       await this.#promote(to)
     }
     await this.#compareData(to, 'promoted', `Compare the data of region ${to}`)
-    await this.#serveFrom(to)
+    await this.serveFrom(to)
+  }
+
+  /** Replaces the data of region `to`, which then follows the other region. */
+  async rebuild(from: Region, to: Region): Promise<void> {
+    await writeCaughtUpRegion(this.#world, null)
+    await this.#stop(this.#instancesIn(to).filter((instance) => !servesBothRegions(this.#world.topology, instance)))
+    await this.#createReplicas(from, to)
+  }
+
+  async stopApp(): Promise<void> {
+    const serving = await readServingRegions(this.#world)
+    await this.#step('drain', `Stop the app in region ${formatList(serving)}`, () => this.#stopApps(serving))
+  }
+
+  async catchUp(from: Region, to: Region): Promise<void> {
+    await this.#step('catch-up', `Wait until region ${to} has every write and file`, async () => {
+      await settleAllOrThrow([
+        ...this.#stores.map((store) => store.catchUp(from, to)),
+        this.#copies.copy(from, to, 'finish'),
+      ])
+      await writeCaughtUpRegion(this.#world, to)
+    })
+  }
+
+  async stopStores(region: Region): Promise<void> {
+    const stores = this.#storesIn(region)
+    await this.#step('fence', `Stop ${formatList(namesOf(stores))}`, () => this.#stop(stores))
   }
 
   /** Region a is always rebuilt from a snapshot, so only a move to region b tests the transfers. */
@@ -133,7 +148,7 @@ export class RegionOperator {
   }
 
   /** Brings region b into the state of the pattern. None of the user's services runs there. */
-  async #makeStandby(appStarted?: Promise<unknown>): Promise<void> {
+  async makeStandby(appStarted?: Promise<unknown>): Promise<void> {
     const { pattern } = this.#plan
     if (pattern === 'backup')
       await settleAllOrThrow([this.#startCopying(regionA, regionB, appStarted), this.#prepareBackups()])
@@ -195,7 +210,7 @@ export class RegionOperator {
   }
 
   /** Serves the users from this region, even if its app does not start, because that is a result of the drill. */
-  async #serveFrom(region: Region): Promise<void> {
+  async serveFrom(region: Region): Promise<void> {
     await this.#startApps(region).catch((error: unknown) => {
       throwIfInterrupted(this.#signal)
       this.#listener.report(messageOf(error))
@@ -203,11 +218,12 @@ export class RegionOperator {
     // Steering prefers the nearest region, which is region a for all users of a standby pattern.
     const isDrainNeeded = region === regionB || this.#plan.pattern === 'one-writer'
     await this.#moveTraffic(isDrainNeeded ? [otherRegion(region)] : [], `Send all users to region ${region}`)
+    await writeCaughtUpRegion(this.#world, null)
   }
 
   async #startApps(region: Region, { mustStayUp = false } = {}): Promise<void> {
-    const instances = [...this.#jobsIn(region), ...this.#appsIn(region)]
-    const names = namesOf(this.#appsIn(region))
+    const instances = [...this.#jobsIn(region), ...appsIn(this.#world.topology, region)]
+    const names = namesOf(appsIn(this.#world.topology, region))
     await this.#step('app start', `Start ${formatList(names)}`, async () => {
       await liftFence(this.#world, instances)
       const note = (text: string): void => this.#listener.report(text)
@@ -227,8 +243,8 @@ export class RegionOperator {
   async #stopApps(serving: readonly Region[]): Promise<void> {
     const { entryPoints, apps = [] } = this.#world.topology
     const running = serving
-      .flatMap((region) => this.#appsIn(region))
-      .filter((instance) => !this.#servesBothRegions(instance))
+      .flatMap((region) => appsIn(this.#world.topology, region))
+      .filter((instance) => !servesBothRegions(this.#world.topology, instance))
     const entries = serving.map((region) => entryPoints!.hosts[region])
     const {
       front = [],
@@ -287,19 +303,6 @@ export class RegionOperator {
 
   #storesIn(region: Region): readonly Instance[] {
     return this.#stores.map((store) => store.instanceIn(region))
-  }
-
-  #isReplicated(instance: Instance): boolean {
-    return this.#storesIn(instance.site!).includes(instance)
-  }
-
-  #servesBothRegions({ source }: Instance): boolean {
-    return this.#plan.firstRegionOnly.includes(source)
-  }
-
-  /** The user's services that have no replica. */
-  #appsIn(region: Region): readonly Instance[] {
-    return this.#instancesIn(region).filter((instance) => !instance.isGenerated && !this.#isReplicated(instance))
   }
 
   #jobsIn(region: Region): readonly Instance[] {

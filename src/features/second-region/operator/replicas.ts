@@ -22,6 +22,7 @@ import type { Instance } from '#compose/topology.ts'
 import type { ReplicaRemnant } from '../evidence.ts'
 import { homeNameOf } from '../generation/generate.ts'
 import { refuseCopyOfData } from '../generation/refusals.ts'
+import { nameIn } from './instances.ts'
 
 const pollIntervalMs = 100
 /** The promotion empties the options file as the container's user, who may not be root. */
@@ -29,7 +30,7 @@ const optionsFileMode = 0o666
 
 /** The container that runs one of the user's services in a region. */
 export function instanceIn({ topology }: ComposeWorld, region: Region, name: string): Instance {
-  return topology.instances.find(({ service }) => service === (region === regionA ? name : twinOf(name)))!
+  return topology.instances.find(({ service }) => service === nameIn(region, name))!
 }
 
 const errorsOf = (attempt: Promise<unknown>): Promise<readonly string[]> =>
@@ -102,6 +103,11 @@ export class ReplicatedStore {
     )
   }
 
+  /** Rejects until the server has started. */
+  async ping(region: Region): Promise<void> {
+    await this.#replication.ping(this.#serverIn(region))
+  }
+
   refusesWrites(region: Region): Promise<boolean> {
     return this.#replication.refusesWrites(this.#serverIn(region))
   }
@@ -112,7 +118,7 @@ export class ReplicatedStore {
 
   /** @throws EnvironmentError if the server does not answer, which is no refusal of a write */
   async acceptsWrites(region: Region): Promise<boolean> {
-    await this.#replication.ping(this.#serverIn(region))
+    await this.ping(region)
     return !(await this.#replication.refusesWrites(this.#serverIn(region)))
   }
 
@@ -162,9 +168,7 @@ export class ReplicatedStore {
 
   async #start(region: Region): Promise<void> {
     await this.#world.launch(this.instanceIn(region))
-    await this.#waitFor(this.instanceIn(region), 'start', () =>
-      errorsOf(this.#replication.ping(this.#serverIn(region))),
-    )
+    await this.#waitFor(this.instanceIn(region), 'start', () => errorsOf(this.ping(region)))
   }
 
   /** Repeats `poll` until it returns no problem, or throws. */

@@ -4,7 +4,7 @@ import { dormantTargets } from '#world/registry.ts'
 import { standbyFailure } from '../evidence.ts'
 import { regionA, regionB } from '../topology.ts'
 import { includesTarget } from '#schema/topology/service.ts'
-import type { Region } from '#schema/topology/sites.ts'
+import { type Region, regionName } from '#schema/topology/sites.ts'
 import { type ComposeWorld, hasLeftHome } from '#compose/health.ts'
 
 const group = 'regions'
@@ -24,6 +24,21 @@ export async function readStandbyState(world: ComposeWorld): Promise<StandbyStat
 
 export function writeStandbyState(world: ComposeWorld, state: StandbyState): Promise<void> {
   return world.wan.changeState(group, { ...state, standbyFailure: state.standbyFailure ?? null })
+}
+
+/** The region that has received the last writes and files of a planned move. Files leave no other sign of that. */
+export async function readCaughtUpRegion(world: ComposeWorld): Promise<Region | undefined> {
+  return regionName.optional().parse((await world.wan.readState(group))['caughtUp'])
+}
+
+export function writeCaughtUpRegion(world: ComposeWorld, region: Region | null): Promise<void> {
+  return world.wan.changeState(group, { caughtUp: region })
+}
+
+/** The IDs of the faults that have cut a link. */
+export async function findOutages(world: ComposeWorld): Promise<readonly string[]> {
+  const cuts = (await world.wan.linkChanges()).filter(({ set }) => set.up === false)
+  return [...new Set(cuts.map(({ id }) => id))]
 }
 
 export async function readPrimaryRegion(world: ComposeWorld): Promise<Region> {

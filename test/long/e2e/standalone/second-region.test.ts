@@ -52,28 +52,35 @@ void test('a copy of a path that does not exist is an error', async (context) =>
   assert.match(output, /app has no \/tmp\/atachments/)
 })
 
-void test('the commands on the page for the person on call move the app', async (context) => {
+void test('the commands on the page for the person on call move the app and bring it back', async (context) => {
   const app = new AttachmentsApp(context)
   await app.firedrill(0, 'run', 'region-loss', '--case', 'under-load', '--skip-failback', '--rate', '10')
   const page = app.read('drills/latest/recovery-plan.md')
   await app.firedrill(0, 'down')
   await app.firedrill(0, 'up', '--set', 'second-region.active=true')
-  const injected = await app.firedrill(0, 'fault', 'inject', 'power-loss', 'region a', '--for', '1h')
-  async function runCommands(section: string): Promise<void> {
-    for (const [, script] of section.matchAll(/^```sh\n(.*?)^```$/gms)) {
-      const argv = ['sh', '-ec', `PATH=${checkout}:$PATH\n${script}`] as const
-      const { exitCode, stderr } = await runProcess(argv, { cwd: app.folder })
-      assert.equal(exitCode, 0, `${script}\n${stderr}`)
+  await app.firedrill(0, 'fault', 'inject', 'power-loss', 'region a', '--for', '1h')
+  const run = (script: string) => runProcess(['sh', '-ec', `PATH=${checkout}:$PATH\n${script}`], { cwd: app.folder })
+  async function follow(section: string): Promise<void> {
+    for (const step of section.split(/^### /m).slice(1)) {
+      const [command, check] = Array.from(step.matchAll(/^```sh\n(.*?)^```$/gms), ([, script]) => script!)
+      // The decision has no command.
+      if (command === undefined) continue
+      const early = await run(check!.replaceAll(/ --within \S+/g, ''))
+      assert.equal(early.exitCode, 1, `the check must fail before its step: ${check}${early.stderr}`)
+      for (const script of [command, check!]) {
+        const { exitCode, stdout, stderr } = await run(script)
+        assert.equal(exitCode, 0, `${script}\n${stdout}${stderr}`)
+      }
     }
   }
 
   const [failover, failback] = page.split('## Fail back')
-  await runCommands(failover!)
+  await follow(failover!)
   const write = "fetch('http://localhost:8080/notes/manual', { method: 'PUT' }).then(({ ok }) => console.log(ok))"
   assert.deepEqual(await app.exec({ site: regionB, service: 'app-b' }, ['node', '-e', write]), ['true'])
 
-  await app.firedrill(0, 'fault', 'heal', /fault heal (\S+)/.exec(injected)![1]!)
-  await runCommands(failback!)
+  await follow(failback!)
+  assert.deepEqual(await app.select("SELECT key FROM notes WHERE key = 'manual'"), ['manual'])
   assert.match(app.read('db-a.dump'), /^welcome$/m)
   assert.ok(app.listFiles().includes('app-a-files-1/welcome'))
 })
