@@ -35,10 +35,15 @@ const describeWrites: Describe = (journals) => {
   return `${formatCount(found, 'acknowledged write')} ${wasOrWere(found)} found afterwards${updates}.`
 }
 
-const hasManifests = ({ isAtRest, state }: Journal): boolean => isAtRest === true || state?.hasComparedStop === true
+/** The journals that compared manifests. That of a drill with a case at rest describes its case under load. */
+function findCompared(journals: readonly Journal[]): readonly Journal[] {
+  return journals
+    .flatMap((journal) => [journal, ...(journal.cases ?? []).flatMap((result) => result.journal ?? [])])
+    .filter(({ isAtRest, state }) => isAtRest === true || state?.hasComparedStop === true)
+}
 
 const describeData: Describe = (journals) => {
-  const rows = journals.filter(hasManifests).flatMap(({ state }) => state?.rows ?? [])
+  const rows = findCompared(journals).flatMap(({ state }) => state?.rows ?? [])
   const names = rows.filter(({ state }) => state === 'verified').map(({ location }) => location)
   return names.length === 0 ? undefined : `The data of ${nameSome(names)} was compared without load.`
 }
@@ -66,7 +71,7 @@ function listLimits(journals: readonly Journal[]): readonly string[] {
   for (const reason of [failbackSkipped, failbackImpossible])
     if (journals.some(({ steps }) => steps.some(({ skipped }) => skipped === reason)))
       sentences.push(`The failback was not tested, because ${reason}.`)
-  if (journals.some(({ state }) => state !== undefined) && !journals.some(hasManifests))
+  if (journals.some(({ state }) => state !== undefined) && findCompared(journals).length === 0)
     sentences.push('Rows other than those of the load were not compared.')
   const hasWrites = journals.some(({ ackedWrites }) => ackedWrites > 0)
   if (hasWrites && journals.every(({ stack, updateCount }) => stack.writeHosts && !updateCount))

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { proofFacts } from '#report/content/proof.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 import type { StateItem } from '#schema/record/app-state.ts'
 import type { ComparedFolder, ComparedStore, RestEvidence } from '#schema/record/manifests.ts'
@@ -186,4 +188,20 @@ test('a pass names the materialized views whose rows were not compared', () => {
   )
   assert.equal(status, 'pass')
   assert.match(reason, /The rows of revenue were not compared/)
+})
+
+test('a PASS says that the data was compared only if a case at rest has run', () => {
+  const textOf = (journal: Journal) =>
+    proofFacts(journal)
+      .map(({ text }) => text)
+      .join(' ')
+  const underLoad = measure(compared([], [database]))
+  assert.match(textOf(underLoad), /Rows other than those of the load were not compared/)
+  const cases = [
+    { name: 'at-rest', status: 'pass', isAtRest: true, journal: measure(recordAtRest({})) },
+    { name: 'under-load', status: 'pass', journal: underLoad },
+  ] satisfies Journal['cases']
+  const text = textOf({ ...underLoad, cases })
+  assert.match(text, /The data of db and app:\/data\/uploads was compared/)
+  assert.doesNotMatch(text, /not compared/)
 })
