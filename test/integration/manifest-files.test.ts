@@ -82,15 +82,20 @@ test("a folder is unwritable only if the service's user has lost its permission"
   const options = [`--label=${worldLabel}=${rig.name}`, '--network=none', '--entrypoint=bash']
   const service = await docker('run', '-d', ...options, '--user=1234', '--volume=/data', toolImage, '-c', 'sleep 600')
   const change = (script: string) => docker('exec', '--user=root', '--workdir=/data', service, 'bash', '-ec', script)
-  await change("mkdir 'up loads' kept shared removed other; chown 1234 'up loads' kept shared removed; chown 77 other")
+  await change(
+    "mkdir 'up loads' kept shared removed other frozen sealed; chown 1234 *; chown 77 other; chmod a-w sealed",
+  )
   await docker('pause', service)
   const target = { site: null, service }
   const before = await readWriteAccess(manifests.world, target, ['/data'], signal)
   await docker('unpause', service)
   assert.deepEqual(await findUnwritableFolders(manifests.world, target, ['/data'], before, signal), [])
 
-  await change("chown 0 'up loads' shared other; chmod 777 shared; rmdir removed")
-  assert.deepEqual(await findUnwritableFolders(manifests.world, target, ['/data'], before, signal), ['/data/up loads'])
+  await change("chown 0 'up loads' shared other; chmod 777 shared; chmod a-w frozen; rmdir removed")
+  assert.deepEqual(await findUnwritableFolders(manifests.world, target, ['/data'], before, signal), [
+    '/data/frozen',
+    '/data/up loads',
+  ])
 
   const ofRoot = await docker(
     'run',

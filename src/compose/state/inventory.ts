@@ -7,7 +7,7 @@ import { hasTarget } from '#schema/journal/journal.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import type { StateItem, Transfer } from '#schema/record/app-state.ts'
 import { acceptedPathsOf } from '#schema/topology/accept.ts'
-import { EnvironmentError } from '#util/errors.ts'
+import { EditNeeded } from '#util/errors.ts'
 import { keyPatternInFiles, keyPrefixOf } from '#util/keys.ts'
 import { isWithinPath } from '#util/paths.ts'
 import { addedVolumePrefix, otherNames, writableSourcesOf } from '../load/compose-model.ts'
@@ -239,7 +239,7 @@ export async function listHolders(
   return new Map(await Promise.all(entries))
 }
 
-/** @throws EnvironmentError if a running service lacks a path that the topology accepts */
+/** @throws EditNeeded if a running service lacks a path that the topology accepts */
 export async function requireAcceptedPaths(
   world: ComposeWorld,
   { file, settings, topology }: Definition,
@@ -251,7 +251,7 @@ export async function requireAcceptedPaths(
       if (exitCode === 0) continue
       const index = accept!.parts.indexOf(`${instance.source}:${path}`)
       const message = `${instance.source} has no ${path}. Correct the path, or create it in "setup".`
-      throw new EnvironmentError(file.describe({ path: ['accept', 'parts', index], message }))
+      throw new EditNeeded(file.describe({ path: ['accept', 'parts', index], message }))
     }
 }
 

@@ -1,5 +1,5 @@
 // Divides an outage into contiguous phases. Each ends at a log line, a role change or an event of the drill.
-import type { Evidence, Phase, PhaseEnd } from '#schema/journal/diagnosis.ts'
+import { type Evidence, evidenceOfPhases, type Phase, type PhaseEnd } from '#schema/journal/diagnosis.ts'
 import { restoreSteps, scriptsOf } from '#judge/measure/incidents/causes.ts'
 import { termsAt } from '#judge/measure/metrics/roles.ts'
 import { type Span, spanSince } from '#schema/nanoseconds.ts'
@@ -170,7 +170,8 @@ function mergeAdjacent(phases: readonly Phase[]): Phase[] {
   for (const phase of phases) {
     const last = merged.at(-1)
     const isSame = last && (last.name ?? last.evidence) === (phase.name ?? phase.evidence)
-    if (isSame && last.setting === phase.setting) last.toMs = phase.toMs
+    if (isSame && last.setting === phase.setting)
+      Object.assign(last, { toMs: phase.toMs, evidence: evidenceOfPhases([last, phase]) })
     else merged.push({ ...phase })
   }
   return merged

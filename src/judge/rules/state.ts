@@ -51,6 +51,9 @@ function describeCauses({ needed, suspected, loginError }: Move, subject: string
   const sentences = loginError === undefined ? [] : [`A new login fails (${loginError})`]
   if (needed.length > 0) sentences.push(`The missing files are in ${nameAll(needed)}`)
   if (suspected.length > 0) sentences.push(`${subject} may need ${nameAll(suspected, 'disjunction')}`)
+  // The summary has no other line about an accepted part.
+  const table = suspected.find(({ kind, assessment }) => kind === 'table' && assessment.state === 'accepted')
+  if (table !== undefined) sentences.push(`The topology accepts ${locationOf(table)}, but ${table.assessment.evidence}`)
   if (needed.length + suspected.length === 0)
     sentences.push("The data may be in the app's memory, or in a temporary folder")
   return sentences.map((sentence) => `. ${sentence}`).join('')

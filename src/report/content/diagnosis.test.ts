@@ -37,3 +37,17 @@ void test('the full reports omit no cause', () => {
     for (const { summary } of journal.incidents[0]!.diagnosis!.causes)
       assert.ok(text.replaceAll(/\s+/g, ' ').includes(summary), summary)
 })
+
+void test('the time of several steps is not attributed to the first', () => {
+  const journal = drill({ rto: 1000 })
+  const step = (name: string, text: string, fromMs: number, toMs: number) =>
+    ({ name, fromMs, toMs, setting: null, evidence: { atMs: toMs, service: 'runbook', text } }) as const
+  Object.assign(journal.incidents[0]!.diagnosis!, {
+    phases: [
+      step('app start', 'Start db', 0, 1000),
+      step('restore', 'Load', 1000, 2000),
+      step('app start', 'Start app', 2000, 5000),
+    ],
+  })
+  assert.match(renderMarkdown(journal), /4\.00 s app start.*Start db; Start app/)
+})

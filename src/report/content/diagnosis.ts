@@ -5,6 +5,7 @@ import {
   type DiagnosisTopic,
   diagnosisTopics,
   type Evidence,
+  evidenceOfPhases,
   type Phase,
 } from '#schema/journal/diagnosis.ts'
 import type { Incident, IncidentCause, Journal } from '#schema/journal/journal.ts'
@@ -65,7 +66,7 @@ function rowsOf(diagnosis: Diagnosis): DiagnosisRow[] {
   return groups.map((group) => ({
     duration: formatMs(totalMs(group)),
     phase: phaseLabel(group[0]!, diagnosis),
-    evidence: quote(group[0]!.evidence),
+    evidence: quote(evidenceOfPhases(group)),
     setting: group[0]!.setting,
     isLongest: group === longest,
   }))

@@ -1,6 +1,7 @@
 // States what a PASS has proved, and the nearest things that it has not.
 import { featureReports } from '#extensions/registry.ts'
 import { dataSetJournals, isMainFault, type Journal } from '#schema/journal/journal.ts'
+import { hasStatus } from '#schema/journal/rules.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { failbackImpossible, failbackSkipped } from '#schema/runbook/runbook-steps.ts'
 import { formatBytes, formatCount, formatMs, wasOrWere } from '#schema/values.ts'
@@ -62,6 +63,12 @@ const describeObservation: Describe = (journals) => {
   return `The load ran for ${timesMs.length > 1 ? 'at least ' : ''}${formatMs(shortestMs)} after the last fault began.`
 }
 
+/** Whether an app has lost writes, and its workload reads no ID that would show a reuse. */
+function mayHaveReusedIds(journal: Journal): boolean {
+  const hasLostWrites = Object.values(journal.rpo).some(({ lostCount }) => lostCount)
+  return hasLostWrites && Boolean(journal.stack.writeHosts) && hasStatus(journal, 'one-id-per-write', 'not-applicable')
+}
+
 function listLimits(journals: readonly Journal[]): readonly string[] {
   const sentences = featureReports().flatMap((report) => journals.flatMap((own) => report.limitsOfPass?.(own) ?? []))
   if (journals.some(({ topology }) => topology.lacksAccount))
@@ -75,6 +82,7 @@ function listLimits(journals: readonly Journal[]): readonly string[] {
   const hasWrites = journals.some(({ ackedWrites }) => ackedWrites > 0)
   if (hasWrites && journals.every(({ stack, updateCount }) => stack.writeHosts && !updateCount))
     sentences.push('Updates were not tested, so a stale cache would go unnoticed.')
+  if (journals.some(mayHaveReusedIds)) sentences.push('Whether new writes reuse the IDs of lost ones was not tested.')
   if (journals.some(({ stack }) => stack.effect !== undefined))
     sentences.push('Jobs without the effect, such as scheduled ones, were not counted.')
   const bytes = Math.max(...journals.map(({ largestStoreBytes }) => largestStoreBytes))

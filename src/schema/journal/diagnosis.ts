@@ -150,3 +150,10 @@ export function blamesOf(journal: Diagnosed): readonly Blame[] {
 export function diagnosedFixes(journal: Diagnosed, ...topics: DiagnosisTopic[]): readonly string[] {
   return diagnosedCauses(journal).flatMap(({ topic, fix }) => (topics.includes(topic) ? (fix ?? []) : []))
 }
+
+/** The evidence for the total time of several phases. One log line can stand for its repetitions, but no step for another. */
+export function evidenceOfPhases(phases: readonly Phase[]): Evidence | null {
+  const first = phases[0]!.evidence
+  if (first?.service !== 'runbook') return first
+  return { ...first, text: [...new Set(phases.flatMap(({ evidence }) => evidence?.text ?? []))].join('; ') }
+}

@@ -1,4 +1,5 @@
-// Finds the folders to which a service could write before a move, and can no longer. A copy made by root causes that.
+// Finds the folders to which a service could write before a move, and can no longer.
+// A copy made by root causes that, and so does a backup that protects its files.
 import type { Target } from '#schema/topology/service.ts'
 import { volumeRoot } from '#world/running-world.ts'
 import type { ComposeWorld } from '../../health.ts'
@@ -8,26 +9,33 @@ type AccessWorld = Pick<ComposeWorld, 'execInVolumes' | 'usersOf'>
 /** The owner of each folder that the user of a process owns and may write to, by its path. Root needs no permission. */
 export type WriteAccess = ReadonlyMap<string, number>
 
-/** Returns the folders in the mounts that match the tests of `find`, with their owners. */
+interface Folder {
+  readonly owner: number
+  readonly mode: number
+}
+
+/** The user's groups are unknown, so a folder that its group may write to counts as writable. */
+const mayWrite = (user: number, { owner, mode }: Folder): boolean => (mode & (owner === user ? 0o200 : 0o022)) !== 0
+
+/** Returns all folders in the mounts, by their paths. */
 async function findFolders(
   world: AccessWorld,
   container: Target,
   mounts: readonly string[],
-  tests: readonly string[],
   signal: AbortSignal,
-): Promise<ReadonlyMap<string, number>> {
+): Promise<ReadonlyMap<string, Folder>> {
   // `find` fails if the app removes a folder meanwhile, which leaves the others valid.
-  const script = `count=$1; shift; roots=("\${@:1:count}"); shift "$count"
-    for root in "\${roots[@]}"; do find "$root" -xdev -type d "$@" -printf '%U %p\\0'; done; true`
+  const script = `find "$@" -xdev -type d -printf '%U:%m %p\\0'; true`
   const roots = mounts.map((mount, index) => volumeRoot(index) + mount)
   const chunks: Buffer[] = []
-  const argv = ['bash', '-c', script, 'find-folders', String(roots.length), ...roots, ...tests]
+  const argv = ['bash', '-c', script, 'find-folders', ...roots]
   await world.execInVolumes(container, mounts, argv, { onOutput: (bytes) => chunks.push(bytes), signal })
-  const folders = new Map<string, number>()
+  const folders = new Map<string, Folder>()
   for (const record of Buffer.concat(chunks).toString().split('\0').slice(0, -1)) {
     const path = record.slice(record.indexOf(' ') + 1)
     const index = roots.findIndex((root) => `${path}/`.startsWith(`${root}/`))
-    folders.set(path.slice(volumeRoot(index).length), Number.parseInt(record))
+    const mode = Number.parseInt(record.slice(record.indexOf(':') + 1), 8)
+    folders.set(path.slice(volumeRoot(index).length), { owner: Number.parseInt(record), mode })
   }
   return folders
 }
@@ -41,12 +49,13 @@ export async function readWriteAccess(
 ): Promise<WriteAccess> {
   const users = mounts.length === 0 ? [] : (await world.usersOf(container)).filter((user) => user !== 0)
   if (users.length === 0) return new Map()
-  const owners = users.flatMap((user) => ['-o', '-uid', String(user)])
-  return findFolders(world, container, mounts, ['(', '-false', ...owners, ')', '-perm', '-u+w'], signal)
+  const folders = [...(await findFolders(world, container, mounts, signal))]
+  const own = folders.filter(([, folder]) => users.includes(folder.owner) && mayWrite(folder.owner, folder))
+  return new Map(own.map(([path, { owner }]) => [path, owner]))
 }
 
 /**
- * Returns the folders that have another owner now, who alone may write to them.
+ * Returns the folders to which their former owner may no longer write.
  * @param successor its service must have started, because many images correct the owners at their start
  */
 export async function findUnwritableFolders(
@@ -57,8 +66,8 @@ export async function findUnwritableFolders(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   if (before.size === 0) return []
-  const exclusive = await findFolders(world, successor, mounts, ['!', '-perm', '/go+w'], signal)
-  const changed = [...before].filter(([path, owner]) => (exclusive.get(path) ?? owner) !== owner)
+  const after = await findFolders(world, successor, mounts, signal)
+  const changed = [...before].filter(([path, owner]) => after.has(path) && !mayWrite(owner, after.get(path)!))
   if (changed.length === 0) return []
   // A service that now runs as the new owner, or only as root, has lost nothing.
   const users = await world.usersOf(successor)

@@ -165,6 +165,17 @@ test('a table or a definition can be accepted, but the block offers neither afte
   assert.deepEqual([journal.verdict, journal.state!.block], ['unknown', ''])
 })
 
+test('an app that does not work is shown with the difference of an accepted table', () => {
+  const definitions = [{ label: 'sequence orders_id_seq', name: 'orders', change: 'behind' as const }]
+  const record = recordAtRest({ afterMove: holders({ definitions }) })
+  Object.assign(record.evidence.appState!.comparisons[0]!, { isServing: false })
+  const journal = measure(withTopology(record, { accept: { ...nothingAccepted, tables: ['orders'] } }))
+  assert.match(
+    resultOf(journal, 'pages-survive').reason,
+    /accepts db:orders, but the sequence orders_id_seq would repeat/,
+  )
+})
+
 test('an interrupted drill offers to accept nothing', () => {
   const record = recordAtRest({ aroundCommands: updated })
   assert.match(measure(record).state!.block, /- orders$/)

@@ -194,7 +194,7 @@ function assessFolder(item: StateItem, found: Assessment, evidence: RestEvidence
   const unwritable = evidence.unwritable?.find(({ holder, path }) => holder === item.holder && path === item.path)
   if (unwritable !== undefined)
     return lost(
-      `its files have arrived, but the app may no longer write to ${formatCount(unwritable.count, 'folder')}, such as ${quoteOutput(unwritable.example)}, because the owner has changed`,
+      `its files have arrived, but the app may no longer write to ${formatCount(unwritable.count, 'folder')}, such as ${quoteOutput(unwritable.example)}, because the owner or the permissions have changed`,
     )
   const ofDatabases = evidence.hasMergedFiles ? undefined : assessDatabases(item, folder, evidence, topology)
   if (ofDatabases !== undefined) return ofDatabases
