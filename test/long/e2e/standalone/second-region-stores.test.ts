@@ -78,7 +78,9 @@ function laggingRunbook(list: string): string {
   )
   const save = { exec: { in: 'db-b', command: `${list} >/tmp/promoted` } }
   const failback = [{ heal: 'lag' }, { heal: 'outage' }, { action: 'failback' }, { 'wait-for': { event: 'steady' } }]
-  return JSON.stringify({ ...runbook, method: [...runbook.method, save, ...failback] })
+  // If the failback is the drill's last command, it leaves region b without a standby.
+  const useStandby = { exec: { in: 'db-b', command: 'true' } }
+  return JSON.stringify({ ...runbook, method: [...runbook.method, save, ...failback, useStandby] })
 }
 
 for (const [name, { url, service, list }] of Object.entries(databases)) {
