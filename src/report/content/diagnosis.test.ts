@@ -51,3 +51,10 @@ void test('the time of several steps is not attributed to the first', () => {
   })
   assert.match(renderMarkdown(journal), /4\.00 s app start.*Start db; Start app/)
 })
+
+void test('a case at rest says nothing about the first write of the new primary', () => {
+  const journal = drill({ rto: 1000 })
+  const textOf = (own: Journal) => JSON.stringify(diagnosesOf(own))
+  assert.match(textOf(journal), /was primary after/)
+  assert.doesNotMatch(textOf({ ...journal, isAtRest: true }), /was primary after/)
+})

@@ -153,7 +153,8 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
         isCause: true,
         isSymptom,
       }))
-    if (topic === 'outage') {
+    // A case at rest sends no write that the new primary could have acknowledged.
+    if (topic === 'outage' && !journal.isAtRest) {
       for (const text of describeTakeover(diagnosis)) sentences.push({ text, setting: null, isCause: false })
       sentences.push(...describeErrors(diagnosis, incident))
     }

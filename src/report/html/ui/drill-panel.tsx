@@ -136,13 +136,15 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
   const sections = sectionsOf(journal, [], maxIncidents).map((section) => withFilesIn(folder, section))
   const diagnoses = explanationsOf(journal)
   const hasRoomBeside = (diagnoses[0]?.rows.length ?? 0) > 2 || journal.verdict === 'pass'
+  // Without load, the chart has no requests, and serves only to filter the logs.
+  const chart = <section class="card timeline">{timelineView(timeline, timeline.opening)}</section>
   return (
     <>
       {leadView(leadOf(journal), journal.verdict)}
       {sections.filter(({ id }) => id === 'what-happened' || id === 'app-state').map(sectionCard)}
       <div class="beside">
         <div class="stack answers">
-          <section class="card timeline">{timelineView(timeline, timeline.opening)}</section>
+          {!journal.isAtRest && chart}
           <div class="beside">
             {diagnoses.length > 0 && <section class="card why">{diagnoses.map(diagnosisView)}</section>}
             <div class="stack">
@@ -160,6 +162,7 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
       {sections
         .filter(({ id, isFirst, isInSummary }) => isInSummary && !isFirst && id !== 'app-state')
         .map(sectionCard)}
+      {journal.isAtRest && chart}
       {logs}
       {detailsView(report, sections)}
     </>
