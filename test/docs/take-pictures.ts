@@ -99,7 +99,7 @@ const takers: Record<string, (browser: Browser) => Promise<void>> = {
 
 const [only, savedDrill] = process.argv.slice(2)
 if (savedDrill !== undefined)
-  takers['region-loss'] = (browser) => takeSavedReport(browser, savedDrill, 'region-loss', 1147)
+  takers['region-loss'] = (browser) => takeSavedReport(browser, savedDrill, 'region-loss', 988)
 assert.ok(
   only === undefined || only in takers,
   `unknown picture set ${only}; use one of ${Object.keys(takers).join(', ')}`,
