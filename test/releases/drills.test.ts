@@ -46,7 +46,7 @@ async function recompute(drill: string): Promise<Journal> {
   return JSON.parse(stdout) as Journal
 }
 
-for (const archive of listArchives().filter((name) => !name.endsWith('-watch')))
+for (const archive of listArchives().filter((name) => !/-(watch|visit)$/.test(name)))
   test(`the drills of ${archive} open whole, are recomputed, and stay unchanged`, async () => {
     using frozen = unpack(archive)
     const contentsOf = (files: readonly string[]) => files.map((file) => readFileSync(file, 'utf8'))

@@ -95,6 +95,7 @@ const scenarios: Readonly<Record<string, () => Promise<void>>> = {
   'experiments-baseline': () => inWorld(notesApp, 'run region-loss --runs 1'),
   'map-baseline': () => inWorld('test/fixtures/mapped-app', 'map --case app-prices-reset --save'),
   'recorder-visit': recordVisit,
+  'second-region-backup': () => inWorld('examples/apps/diary', 'run region-loss'),
   'reference-drill': () => firedrill('run region-loss --rate 10 --world frozen --no-dashboard').then(removeWorld),
 }
 

@@ -43,8 +43,8 @@ export const generatesCases = (file: string): boolean =>
     file,
   )
 
-/** These unit tests start many programs, or simulate long runs. A drill among them would stall in the background. */
-const slowUnitTests = /^test\/(project|runner|simulate)\/|\/fuzz\/session\.test\.ts$/
+/** These unit tests start many programs, judge many drills, or simulate long runs. A drill among them would stall in the background. */
+const slowUnitTests = /^test\/(project|releases|runner|simulate)\/|\/fuzz\/session\.test\.ts$/
 
 function isQuick(file: string): boolean {
   if (kindOf(file) !== 'unit') return file.startsWith('test/e2e/active-passive/')
